@@ -1,0 +1,230 @@
+//! Restores from the object store: of a whole new cluster, and of one topic or one queue beside a live one.
+//!
+//! The metadata say what is to be done, and each broker does its part. Progress is only in memory, and the controller asks
+//! for it. A broker that restarts does its part again.
+//!
+//! ```text
+//! cluster: director: point -> staged image => copier on each broker: replicas => director: opens
+//! job:     admin API: point -> plan -> metadata => workers: replicas or messages => controller: completes
+//! ```
+
+mod contents;
+mod copier;
+mod copy;
+mod director;
+mod directory;
+mod jobs;
+mod order;
+mod publisher;
+mod report;
+mod settings;
+mod trouble;
+mod view;
+
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use api::admin::ClusterRestore;
+use archive::Store;
+use broker_metadata as metadata;
+use broker_peer::Mesh;
+use broker_queue::Queues;
+use broker_raft::Groups;
+use futures::future::BoxFuture;
+use machine::metadata::image::Image;
+use machine::metadata::restore::cluster::Request;
+use model::BrokerId;
+use tokio::sync::Mutex;
+use tokio::time::sleep;
+use tokio_util::sync::CancellationToken;
+
+pub use contents::{Contents, Item};
+use report::Board;
+pub use settings::Settings;
+pub use trouble::Refused;
+use trouble::Trouble;
+
+const NARRATION_INTERVAL: Duration = Duration::from_millis(500);
+
+/// What the restores of a broker stand on.
+pub struct Parts {
+    /// Set if the keys ask for a restore of the cluster.
+    pub settings: Option<Settings>,
+    pub config: broker_config::Config,
+    pub queue_config: broker_queue::Config,
+    /// The data directory.
+    pub directory: PathBuf,
+    pub metadata: metadata::Handle,
+    pub mesh: Mesh,
+    /// Of this life of the broker.
+    pub epoch: i64,
+}
+
+/// This broker's part in restores. Cheap to clone.
+#[derive(Clone)]
+pub struct Restores(Arc<Inner>);
+
+struct Inner {
+    settings: Option<Settings>,
+    config: broker_config::Config,
+    queue_config: broker_queue::Config,
+    directory: PathBuf,
+    metadata: metadata::Handle,
+    mesh: Mesh,
+    epoch: i64,
+    board: Board,
+    waiting: parking_lot::Mutex<Option<String>>,
+    /// The cluster's own store, from which jobs read.
+    store: OnceLock<Store>,
+    /// A plan holds a whole image, so one is made at a time.
+    planning: Mutex<()>,
+}
+
+impl Restores {
+    /// Answers the other brokers from now on. The broker has registered.
+    pub fn start(parts: Parts) -> Self {
+        let image = parts.metadata.image();
+        let awaited = parts.settings.as_ref();
+        let awaited = awaited.filter(|_| holds_back(&image, true));
+        let board = Board::new(parts.epoch, awaited.map(Settings::keys));
+        board.serve(&parts.mesh);
+        Self(Arc::new(Inner {
+            settings: parts.settings,
+            config: parts.config,
+            queue_config: parts.queue_config,
+            directory: parts.directory,
+            metadata: parts.metadata,
+            mesh: parts.mesh,
+            epoch: parts.epoch,
+            board,
+            waiting: parking_lot::Mutex::default(),
+            store: OnceLock::new(),
+            planning: Mutex::new(()),
+        }))
+    }
+
+    /// Returns when this broker may serve: at once in most clusters, and otherwise when the restored cluster opens.
+    pub fn await_opening<'a>(&'a self, groups: &'a Groups) -> BoxFuture<'a, ()> {
+        Box::pin(async move {
+            if self.is_pending() {
+                let (mut images, has_keys) = (self.0.metadata.watch(), self.0.settings.is_some());
+                let opened = async { drop(images.wait_for(|of| !holds_back(of, has_keys)).await) };
+                tokio::select! {
+                    () = opened => {}
+                    _ = async { tokio::join!(self.restore(groups), self.narrate()) } => {}
+                }
+                *self.0.waiting.lock() = None;
+            }
+            self.0.board.end_waiting();
+            if self.0.metadata.image().restore.cluster.is_some()
+                && let Err(error) = self.on_disk(directory::end).await
+            {
+                tracing::warn!(%error, "the mark of the restore is not removed");
+            }
+            if self.0.settings.is_some() {
+                let message = self.status().await.message;
+                tracing::info!("{message}");
+            }
+        })
+    }
+
+    /// Why this broker does not serve yet, if a restore is the cause.
+    pub fn waiting_reason(&self) -> Option<String> {
+        self.0.waiting.lock().clone()
+    }
+
+    /// Carries out jobs until `stop`. `store` is the cluster's own.
+    pub fn run_jobs(
+        &self,
+        store: Store,
+        queues: Queues,
+        stop: CancellationToken,
+    ) -> BoxFuture<'static, ()> {
+        self.0.store.get_or_init(|| store.clone());
+        let worker = jobs::Worker {
+            restores: self.clone(),
+            store,
+            queues,
+        };
+        Box::pin(async move {
+            stop.run_until_cancelled(worker.run()).await;
+        })
+    }
+
+    pub async fn status(&self) -> ClusterRestore {
+        let reports = match self.is_pending() {
+            true => report::gather(&self.0.mesh).await,
+            false => report::Reports::new(),
+        };
+        let image = self.0.metadata.image();
+        view::cluster(&image, self.0.settings.as_ref(), &reports)
+    }
+
+    /// Ends the hold, if the cluster is held.
+    ///
+    /// # Errors
+    /// The metadata quorum is not available.
+    pub async fn finish(&self) -> Result<ClusterRestore, Refused> {
+        if self.0.metadata.image().is_restore_held() {
+            self.submit(Request::Finish.into()).await?;
+            tracing::info!("the restored cluster is no longer held");
+        }
+        Ok(self.status().await)
+    }
+
+    fn this(&self) -> BrokerId {
+        self.0.metadata.this_broker()
+    }
+
+    async fn on_disk<T: Send + 'static>(
+        &self,
+        work: impl FnOnce(&Path) -> io::Result<T> + Send + 'static,
+    ) -> Result<T, Trouble> {
+        let directory = self.0.directory.clone();
+        copy::blocking(move || work(&directory)).await
+    }
+
+    fn is_pending(&self) -> bool {
+        holds_back(&self.0.metadata.image(), self.0.settings.is_some())
+    }
+
+    async fn restore(&self, groups: &Groups) {
+        let Some(settings) = &self.0.settings else {
+            return;
+        };
+        match Store::open(&settings.location) {
+            Ok(store) => {
+                self.0.board.follow(store.clone());
+                let copier = copier::run(self, settings, &store, groups);
+                tokio::join!(director::run(self, settings, &store), copier);
+            }
+            Err(error) => (self.0.board).edit(|report| report.problem = Some(error.to_string())),
+        }
+    }
+
+    /// Keeps the answer of `/readyz` current, and logs each new problem. It never returns.
+    async fn narrate(&self) {
+        let mut logged = None;
+        loop {
+            let ClusterRestore {
+                message, problem, ..
+            } = self.status().await;
+            if let Some(problem) = problem.as_ref().filter(|_| problem != logged) {
+                tracing::warn!(%problem, "the restore waits");
+            }
+            *self.0.waiting.lock() = Some(match &problem {
+                Some(problem) => format!("{message}; {problem}"),
+                None => message,
+            });
+            logged = problem;
+            sleep(NARRATION_INTERVAL).await;
+        }
+    }
+}
+
+/// Whether a broker must not serve. A restored cluster is never blank again, so the keys may stay.
+fn holds_back(image: &Image, has_keys: bool) -> bool {
+    image.is_restoring() || (has_keys && image.is_blank())
+}

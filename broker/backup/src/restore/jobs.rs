@@ -1,0 +1,233 @@
+//! Carries out the jobs in the metadata. Each broker does its own work, and the controller moves the jobs on.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use archive::Store;
+use broker_partition::backup::Restoration;
+use broker_queue::Queues;
+use machine::metadata::image::Image;
+use machine::metadata::restore::job::{Filling, Job, NewTopic, State, Step};
+use model::archive::LogKey;
+use model::{BrokerId, TopicPartition};
+use tokio::task::JoinSet;
+use tokio::time::sleep;
+use tokio_util::sync::CancellationToken;
+use uuid::Uuid;
+
+use super::copy::{Transfer, check_room};
+use super::report::{self, Reports, Tracked};
+use super::trouble::{Trouble, pause};
+use super::{Restores, contents, directory};
+use crate::source::partitions;
+
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+
+#[derive(Clone)]
+pub(super) struct Worker {
+    pub(super) restores: Restores,
+    pub(super) store: Store,
+    pub(super) queues: Queues,
+}
+
+pub(super) fn brokers(topic: &NewTopic) -> BTreeSet<BrokerId> {
+    topic.replicas.iter().flatten().copied().collect()
+}
+
+pub(super) fn work_of(filling: Filling) -> Uuid {
+    Uuid::from_u128(filling.queue_id.into())
+}
+
+/// The work that `job` has for this life of a broker.
+fn work(job: &Job, (this, epoch): (BrokerId, i64)) -> Option<Uuid> {
+    match &job.state {
+        State::LayingOut(topic) => topic.partitions_on(this).next().map(|_| topic.id.0),
+        _ => job
+            .filling()
+            .filter(|of| (of.by, of.broker_epoch) == (this, epoch))
+            .map(work_of),
+    }
+}
+
+/// What the controller, in the life `own`, does next with a job.
+fn next_step(image: &Image, job: &Job, reports: &Reports, own: (BrokerId, i64)) -> Option<Step> {
+    let is_alive = |filling: &Filling| {
+        let broker = image.brokers.get(&filling.by);
+        broker.is_some_and(|of| of.epoch == filling.broker_epoch && !of.fenced)
+    };
+    match &job.state {
+        State::LayingOut(topic) => {
+            let lives = report::all_done(reports, topic.id.0, brokers(topic))?;
+            let are_active = lives.iter().all(|(id, _)| image.is_active(*id));
+            are_active.then_some(Step::Create { lives })
+        }
+        State::Publishing { filling, .. } if !filling.as_ref().is_some_and(is_alive) => {
+            image.is_active(own.0).then_some(Step::Fill {
+                before: *filling,
+                by: own.0,
+                broker_epoch: own.1,
+            })
+        }
+        _ => None,
+    }
+}
+
+impl Worker {
+    pub(super) async fn run(self) {
+        self.restores.0.board.follow(self.store.clone());
+        if let Err(error) = self.restores.on_disk(directory::clear_scratch).await {
+            tracing::warn!(%error, "the files of an interrupted restore are not removed");
+        }
+        tokio::join!(self.take_work(), self.direct());
+    }
+
+    fn life(&self) -> (BrokerId, i64) {
+        (self.restores.this(), self.restores.0.epoch)
+    }
+
+    async fn direct(&self) {
+        let metadata = &self.restores.0.metadata;
+        let (mut images, life) = (metadata.watch(), self.life());
+        let is_busy = |image: &Arc<Image>| image.restore.jobs.values().any(|job| job.is_running());
+        while images.wait_for(is_busy).await.is_ok() {
+            if metadata.controller() == Some(life.0) {
+                let reports = report::gather(&self.restores.0.mesh).await;
+                let image = metadata.image();
+                let steps =
+                    image.restore.jobs.iter().filter_map(|(id, job)| {
+                        Some(next_step(&image, job, &reports, life)?.of(id))
+                    });
+                for step in steps.collect::<Vec<_>>() {
+                    // A step that fails is decided again.
+                    drop(metadata.submit_as_leader(step).await);
+                }
+            }
+            sleep(POLL_INTERVAL).await;
+        }
+    }
+
+    async fn take_work(&self) {
+        let (mut images, life) = (self.restores.0.metadata.watch(), self.life());
+        let (mut tasks, mut taken) = (JoinSet::new(), BTreeSet::new());
+        loop {
+            let jobs = images.borrow_and_update().restore.jobs.clone();
+            let before = std::mem::take(&mut taken);
+            for (id, job) in &jobs {
+                let Some(work) = work(job, life) else {
+                    continue;
+                };
+                taken.insert(work);
+                if !before.contains(&work) {
+                    tasks.spawn(self.clone().work(Arc::clone(id), Arc::clone(job), work));
+                }
+            }
+            while tasks.try_join_next().is_some() {}
+            let has_changed = |image: &Arc<Image>| !image.restore.jobs.ptr_eq(&jobs);
+            if images.wait_for(has_changed).await.is_err() {
+                return;
+            }
+        }
+    }
+
+    /// Ends when the job no longer has this work.
+    async fn work(self, id: Arc<str>, job: Arc<Job>, own: Uuid) {
+        let (metadata, life) = (&self.restores.0.metadata, self.life());
+        let (tracked, stop) = (self.restores.0.board.track(own), CancellationToken::new());
+        let ended = async {
+            let is_over = |image: &Arc<Image>| {
+                let job = image.restore.jobs.get(&id);
+                job.and_then(|job| work(job, life)) != Some(own)
+            };
+            drop(metadata.watch().wait_for(is_over).await);
+            stop.cancel();
+        };
+        tokio::join!(self.persist(&id, &job, &tracked, &stop), ended);
+        let now = metadata.image().restore.jobs.get(&id).cloned();
+        let is_given_up =
+            now.is_some_and(|of| matches!(of.state, State::Failed(_) | State::Cancelled));
+        if let State::LayingOut(topic) = &job.state
+            && is_given_up
+        {
+            self.remove(topic).await;
+        }
+    }
+
+    async fn persist(&self, id: &str, job: &Job, tracked: &Tracked, stop: &CancellationToken) {
+        for failures in 0.. {
+            let outcome = match &job.state {
+                State::LayingOut(topic) => self.lay_out(job, topic, tracked, stop).await,
+                _ => {
+                    let filled = stop.run_until_cancelled(self.fill(id, job, tracked));
+                    filled.await.unwrap_or(Ok(()))
+                }
+            };
+            let Some(trouble) = outcome.err().filter(|_| !stop.is_cancelled()) else {
+                return;
+            };
+            tracing::warn!(restore = id, %trouble, "a restore does not advance");
+            tracked.fail(trouble.to_string());
+            if !matches!(trouble, Trouble::Passing(_)) {
+                let reason = format!("broker {}: {trouble}", self.restores.this());
+                drop(self.restores.submit(Step::Fail { reason }.of(id)).await);
+            }
+            if stop
+                .run_until_cancelled(sleep(pause(failures)))
+                .await
+                .is_none()
+            {
+                return;
+            }
+        }
+    }
+
+    async fn lay_out(
+        &self,
+        job: &Job,
+        topic: &NewTopic,
+        tracked: &Tracked,
+        stop: &CancellationToken,
+    ) -> Result<(), Trouble> {
+        let own = &self.restores.0;
+        let logs = topic.partitions_on(self.restores.this()).map(|partition| {
+            let topic = topic.from;
+            LogKey::Partition(TopicPartition { topic, partition })
+        });
+        let transfer = Transfer::of(&self.store, &job.source, logs.collect()).await?;
+        let catalog = transfer.catalog();
+        let stored = contents::image(&self.store, &catalog).await?;
+        let timeline = self.store.timeline(job.source.timeline);
+        let layout = partitions::layout_as(
+            (&own.directory, &own.config),
+            (&timeline, catalog, &stored),
+            (topic.from, topic.id),
+            transfer.heads(|_| true),
+        );
+        let layout = layout.await?;
+        drop(stored);
+        let reserve = own.queue_config.disk_free_bytes_min;
+        check_room(&self.restores, transfer.bytes(), reserve).await?;
+        transfer.run(layout, tracked, stop).await?;
+        tracked.edit(|progress| (progress.is_done, progress.problem) = (true, None));
+        Ok(())
+    }
+
+    /// The next start of the broker removes what is left.
+    async fn remove(&self, topic: &NewTopic) {
+        let id = topic.id;
+        let own = topic.partitions_on(self.restores.this());
+        let own: Vec<_> = own
+            .map(|partition| TopicPartition {
+                topic: id,
+                partition,
+            })
+            .collect();
+        if let Err(error) = self
+            .restores
+            .on_disk(move |path| Restoration::discard(path, own))
+            .await
+        {
+            tracing::warn!(%error, "the logs of a restore that has ended are not removed");
+        }
+    }
+}

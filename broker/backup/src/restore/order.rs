@@ -1,0 +1,189 @@
+//! The admin API's requests about jobs: plan, start, show and cancel.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use api::admin::{RestoreJob, RestoreKind, RestoreSpec};
+use archive::{At, Selector, Store};
+use machine::metadata::command::Refusal;
+use machine::metadata::image::Image;
+use machine::metadata::owner::{Kind, Owned, Owner};
+use machine::metadata::restore::job::{self, Job, Order, Step};
+use machine::metadata::restore::plan::plan;
+use model::TopicId;
+use tokio::time::timeout;
+use uuid::Uuid;
+
+use super::report::{self, Reports};
+use super::trouble::{Refused, Trouble};
+use super::{Restores, contents, view};
+
+/// Shorter than the timeout of the admin client.
+const PLAN_TIMEOUT: Duration = Duration::from_secs(20);
+
+impl Restores {
+    /// The jobs, oldest first.
+    pub async fn jobs(&self) -> Vec<RestoreJob> {
+        let image = self.0.metadata.image();
+        let jobs = &image.restore.jobs;
+        let reports = self
+            .reports(jobs.values().any(|job| job.is_running()))
+            .await;
+        let shown = jobs.iter().map(|(id, job)| view::job(id, job, &reports));
+        let mut shown: Vec<RestoreJob> = shown.collect();
+        shown.sort_by_key(|job| job.started_ms);
+        shown
+    }
+
+    /// # Errors
+    /// No job has the id.
+    pub async fn job(&self, id: &str) -> Result<RestoreJob, Refused> {
+        let job = self.find(id)?;
+        Ok(view::job(id, &job, &self.reports(job.is_running()).await))
+    }
+
+    /// Starts a job, unless the id has one. The flag says whether anything has changed.
+    ///
+    /// # Errors
+    /// The point or the object cannot be found, or the new name is taken.
+    pub async fn start_job(
+        &self,
+        id: &str,
+        spec: RestoreSpec,
+        is_dry_run: bool,
+    ) -> Result<(RestoreJob, bool), Refused> {
+        let order = order(spec)?;
+        match self.find(id) {
+            Ok(known) if known.order == order => return Ok((self.job(id).await?, false)),
+            Ok(_) => return Err(job::id_is_taken(id).into()),
+            Err(_) => self.0.metadata.image().admits(&Step::Cancel.of(id))?,
+        }
+        let store = self.0.store.get().ok_or_else(|| {
+            Refused::Invalid(
+                "the cluster has no object store; set millrace.object.store.url".into(),
+            )
+        })?;
+        let planned = timeout(PLAN_TIMEOUT, self.plan(store, order)).await;
+        let job = planned.map_err(|_| {
+            let cause = store.last_failure().map(|failure| failure.to_string());
+            Refused::Unavailable(cause.unwrap_or_else(|| "the point was not read in time".into()))
+        })??;
+        if is_dry_run {
+            job::check(&self.0.metadata.image(), id, &job)?;
+            return Ok((view::planned(id, &job), false));
+        }
+        self.submit(Step::Start(Box::new(job)).of(id)).await?;
+        Ok((self.job(id).await?, true))
+    }
+
+    /// # Errors
+    /// No job has the id, or the metadata quorum is not available.
+    pub async fn cancel_job(&self, id: &str) -> Result<RestoreJob, Refused> {
+        if self.find(id)?.is_running() {
+            self.submit(Step::Cancel.of(id)).await?;
+        }
+        self.job(id).await
+    }
+
+    fn find(&self, id: &str) -> Result<Arc<Job>, Refused> {
+        let job = self.0.metadata.image().restore.jobs.get(id).cloned();
+        job.ok_or_else(|| Refused::NotFound(format!("no restore '{id}'")))
+    }
+
+    async fn reports(&self, are_needed: bool) -> Reports {
+        match are_needed {
+            true => report::gather(&self.0.mesh).await,
+            false => Reports::new(),
+        }
+    }
+
+    async fn plan(&self, store: &Store, order: Order) -> Result<Job, Refused> {
+        let _one = self.0.planning.lock().await;
+        let refused = |trouble: Trouble| match (store.last_failure(), &trouble) {
+            (Some(_), Trouble::Passing(_)) => Refused::Unavailable(trouble.to_string()),
+            _ => Refused::Invalid(trouble.to_string()),
+        };
+        let selector = selector(&self.0.metadata.image(), &order)?;
+        let catalog = store.select(&selector).await;
+        let catalog = Arc::new(catalog.map_err(|error| refused(error.into()))?);
+        let parent = contents::image(store, &catalog).await.map_err(refused)?;
+        let stream_topic =
+            broker_queue::stream::own_topic_name(&order.object.vhost, &order.new_name);
+        let new_topic = (TopicId(Uuid::new_v4()), stream_topic.as_str());
+        let planned = match plan(&parent, &self.0.metadata.image(), &order, new_topic) {
+            Err(Refusal::NotFound(_)) => {
+                return Err(missing(&order, catalog.summary.point.time_ms));
+            }
+            planned => planned?,
+        };
+        let logs = BTreeSet::from_iter(planned.logs);
+        Ok(Job {
+            source: contents::source(&catalog, |log| logs.contains(&log)),
+            owner: parent.owners.get(&order.object).map(|of| Owner::clone(of)),
+            bytes: catalog.bytes(logs.iter().copied()),
+            left_out: planned.left_out,
+            state: planned.state,
+            started_ms: 0,
+            ended_ms: None,
+            order,
+        })
+    }
+}
+
+fn order(spec: RestoreSpec) -> Result<Order, Refused> {
+    let invalid = |text: &str| Refused::Invalid(text.to_owned());
+    if spec.time_ms.is_some() && spec.backup.is_some() {
+        return Err(invalid("give a time or a backup, not both"));
+    }
+    let (kind, vhost) = match (spec.kind, spec.vhost) {
+        (RestoreKind::Queue, vhost) => (Kind::Queue, vhost.unwrap_or_else(|| "/".to_owned())),
+        (RestoreKind::Topic, None) => (Kind::Topic, String::new()),
+        (RestoreKind::Topic, Some(_)) => return Err(invalid("a topic has no virtual host")),
+    };
+    let timeline = spec.timeline.map(|id| id.parse()).transpose();
+    let name = spec.name;
+    Ok(Order {
+        object: Owned { kind, vhost, name },
+        new_name: spec.new_name,
+        time_ms: spec.time_ms,
+        backup: spec.backup,
+        timeline: timeline.map_err(|_| invalid("a timeline is an id of `millrace backup list`"))?,
+    })
+}
+
+/// The metadata know the named backups of earlier timelines too.
+fn selector(image: &Image, order: &Order) -> Result<Selector, Refused> {
+    let own = image.archive.timeline.as_ref().map(|timeline| timeline.id);
+    let timeline = order.timeline.or(own);
+    let Some(name) = &order.backup else {
+        let at = order.time_ms.map_or(At::Newest, At::Time);
+        return Ok(Selector { timeline, at });
+    };
+    let known = image.archive.backups.get(name.as_str());
+    let timeline = match known
+        .filter(|_| order.timeline.is_none())
+        .map(|of| of.taken)
+    {
+        Some(Some((timeline, _))) => Some(timeline),
+        Some(None) => {
+            let text = format!("the backup '{name}' has no point yet");
+            return Err(Refused::Unavailable(text));
+        }
+        None => timeline,
+    };
+    let at = At::Backup(name.clone());
+    Ok(Selector { timeline, at })
+}
+
+fn missing(order: &Order, time_ms: i64) -> Refused {
+    let Owned { kind, vhost, name } = &order.object;
+    let object = match kind {
+        Kind::Queue => format!("queue '{name}' in vhost '{vhost}'"),
+        _ => format!("topic '{name}'"),
+    };
+    Refused::NotFound(format!(
+        "the point of {} has no {object}; give a time at which it existed",
+        view::time(time_ms)
+    ))
+}

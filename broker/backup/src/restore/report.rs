@@ -1,0 +1,160 @@
+//! What each broker tells the others about its part in restores.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use archive::Store;
+use broker_peer::{Encode as _, Json, Mesh, Service};
+use model::BrokerId;
+use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
+use uuid::Uuid;
+
+const ANSWER_TIMEOUT: Duration = Duration::from_millis(500);
+
+#[derive(Debug, Serialize, Deserialize)]
+enum Question {
+    Report,
+}
+
+impl broker_peer::Question for Question {
+    const SERVICE: Service = Service::Restore;
+    type Codec = Json;
+}
+
+pub(super) type Reports = BTreeMap<BrokerId, Report>;
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Report {
+    /// Of the broker's life.
+    pub(super) epoch: i64,
+    /// Set while the broker waits for a restore of the cluster with these keys.
+    pub(super) keys: Option<String>,
+    /// Why it cannot prepare that restore.
+    pub(super) problem: Option<String>,
+    /// By the id of an attempt, of a new topic, or of a filling.
+    pub(super) work: BTreeMap<Uuid, Progress>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Progress {
+    pub(super) bytes: u64,
+    pub(super) messages: u64,
+    pub(super) is_done: bool,
+    pub(super) problem: Option<String>,
+}
+
+/// This broker's report. Cheap to clone.
+#[derive(Clone)]
+pub(super) struct Board(Arc<Mutex<Posted>>);
+
+struct Posted {
+    report: Report,
+    /// The store that is being read. It retries for minutes before a request fails.
+    store: Option<Store>,
+}
+
+/// One piece of work on the board, until it is dropped.
+pub(super) struct Tracked {
+    board: Board,
+    id: Uuid,
+}
+
+impl Board {
+    pub(super) fn new(epoch: i64, keys: Option<String>) -> Self {
+        let report = Report {
+            epoch,
+            keys,
+            ..Report::default()
+        };
+        let store = None;
+        Self(Arc::new(Mutex::new(Posted { report, store })))
+    }
+
+    pub(super) fn serve(&self, mesh: &Mesh) {
+        let board = self.clone();
+        mesh.serve_questions(move |_: Question| {
+            std::future::ready(Some(Json::encode(&board.report())))
+        });
+    }
+
+    pub(super) fn edit(&self, edit: impl FnOnce(&mut Report)) {
+        edit(&mut self.0.lock().report);
+    }
+
+    pub(super) fn end_waiting(&self) {
+        let mut posted = self.0.lock();
+        (posted.report.keys, posted.report.problem) = (None, None);
+        posted.store = None;
+    }
+
+    pub(super) fn follow(&self, store: Store) {
+        self.0.lock().store = Some(store);
+    }
+
+    pub(super) fn track(&self, id: Uuid) -> Tracked {
+        self.edit(|report| drop(report.work.insert(id, Progress::default())));
+        let board = self.clone();
+        Tracked { board, id }
+    }
+
+    fn report(&self) -> Report {
+        let posted = self.0.lock();
+        let mut report = posted.report.clone();
+        let failure = posted.store.as_ref().and_then(Store::last_failure);
+        if let Some(failure) = failure.filter(|failure| !failure.is_damage()) {
+            let unfinished = report.work.values_mut().filter(|work| !work.is_done);
+            for problem in unfinished.map(|work| &mut work.problem) {
+                problem.get_or_insert_with(|| failure.to_string());
+            }
+            if report.keys.is_some() && report.work.is_empty() {
+                report.problem.get_or_insert_with(|| failure.to_string());
+            }
+        }
+        report
+    }
+}
+
+impl Tracked {
+    pub(super) fn edit(&self, edit: impl FnOnce(&mut Progress)) {
+        self.board
+            .edit(|report| edit(report.work.entry(self.id).or_default()));
+    }
+
+    /// The work will begin again.
+    pub(super) fn fail(&self, problem: String) {
+        self.edit(|progress| {
+            *progress = Progress {
+                problem: Some(problem),
+                ..Progress::default()
+            };
+        });
+    }
+}
+
+impl Drop for Tracked {
+    fn drop(&mut self) {
+        self.board.edit(|report| drop(report.work.remove(&self.id)));
+    }
+}
+
+/// The reports of the brokers that answer.
+pub(super) async fn gather(mesh: &Mesh) -> Reports {
+    let answers: Vec<(BrokerId, Report)> = mesh.ask_all(&Question::Report, ANSWER_TIMEOUT).await;
+    answers.into_iter().collect()
+}
+
+/// The lives of `brokers`, if each of them has done `work`.
+pub(super) fn all_done(
+    reports: &Reports,
+    work: Uuid,
+    brokers: impl IntoIterator<Item = BrokerId>,
+) -> Option<Vec<(BrokerId, i64)>> {
+    let life = |id| {
+        let report = reports.get(&id)?;
+        let is_done = report.work.get(&work)?.is_done;
+        is_done.then_some((id, report.epoch))
+    };
+    brokers.into_iter().map(life).collect()
+}

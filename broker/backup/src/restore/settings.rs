@@ -1,0 +1,147 @@
+//! The keys `millrace.restore.*`.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use archive::{At, Location, Selector};
+use broker_config::{Config, Problem};
+use model::BrokerId;
+
+const PREFIX: &str = "millrace.restore.";
+const TIME: &str = "millrace.restore.time";
+const BACKUP: &str = "millrace.restore.backup";
+const TIMELINE: &str = "millrace.restore.timeline";
+const BROKERS: &str = "millrace.restore.brokers";
+
+/// The restore of a cluster that the keys ask for.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Settings {
+    pub(super) location: Location,
+    pub(super) selector: Selector,
+    /// The restore waits for these brokers.
+    pub(super) named: BTreeSet<BrokerId>,
+    /// It waits for at least this many.
+    pub(super) brokers_min: usize,
+}
+
+impl Settings {
+    /// `None` without `millrace.restore.url`.
+    ///
+    /// # Errors
+    /// A value is not valid, or a point is chosen without a store.
+    pub fn of(config: &Config) -> Result<Option<Self>, Problem> {
+        let named = config.voters.iter().chain(&config.brokers);
+        Ok(Self::read(&config.settings)?.map(|read| Self {
+            named: named.map(|broker| broker.id).collect(),
+            brokers_min: read.brokers_min.max(config.brokers.len()),
+            ..read
+        }))
+    }
+
+    /// As [`Self::of`], without a cluster.
+    ///
+    /// # Errors
+    /// As [`Self::of`].
+    pub fn read(settings: &BTreeMap<String, String>) -> Result<Option<Self>, Problem> {
+        let given = |key: &str| Some(settings.get(key)?.trim()).filter(|value| !value.is_empty());
+        let problem = |key: &str, reason: &str| Problem::Value {
+            key: key.to_owned(),
+            value: given(key).unwrap_or_default().to_owned(),
+            reason: reason.to_owned(),
+        };
+        let location = Location::read(settings, PREFIX).map_err(|invalid| Problem::Value {
+            key: invalid.key,
+            value: invalid.value,
+            reason: invalid.reason,
+        })?;
+        let Some(location) = location else {
+            return match [TIME, BACKUP, TIMELINE]
+                .iter()
+                .find(|key| given(key).is_some())
+            {
+                Some(key) => Err(problem(key, "a restore needs millrace.restore.url")),
+                None => Ok(None),
+            };
+        };
+        let at = match (given(TIME), given(BACKUP)) {
+            (Some(_), Some(_)) => return Err(problem(BACKUP, "give a time or a backup, not both")),
+            (Some(time), None) => match time.parse::<jiff::Timestamp>() {
+                Ok(time) => At::Time(time.as_millisecond()),
+                Err(_) => return Err(problem(TIME, "give a time such as 2027-01-05T09:30:00Z")),
+            },
+            (None, Some(name)) => At::Backup(name.to_owned()),
+            (None, None) => At::Newest,
+        };
+        let timeline = given(TIMELINE).map(str::parse).transpose();
+        let timeline =
+            timeline.map_err(|_| problem(TIMELINE, "give an id of `millrace backup list`"))?;
+        Ok(Some(Self {
+            location,
+            selector: Selector { timeline, at },
+            named: BTreeSet::new(),
+            brokers_min: broker_config::Settings(settings).count(BROKERS, 1)?,
+        }))
+    }
+
+    pub(super) fn store(&self) -> String {
+        self.location.identity()
+    }
+
+    /// What all brokers must agree on. The metadata keep it, so its form must not change.
+    pub(super) fn keys(&self) -> String {
+        let at = match &self.selector.at {
+            At::Newest => "newest point".to_owned(),
+            At::Time(time_ms) => super::view::time(*time_ms),
+            At::Backup(name) => format!("backup {name}"),
+            At::Number(number) => format!("point {number}"),
+        };
+        let timeline = self
+            .selector
+            .timeline
+            .map(|id| format!(" of timeline {id}"));
+        let (store, timeline) = (self.store(), timeline.unwrap_or_default());
+        format!(
+            "{store}, {at}{timeline}, {} or more brokers",
+            self.brokers_min
+        )
+    }
+}
+
+#[cfg(test)]
+pub(super) mod tests {
+    use super::*;
+
+    pub(in crate::restore) fn read(pairs: &[(&str, &str)]) -> Result<Option<Settings>, String> {
+        let pairs = pairs
+            .iter()
+            .map(|(key, value)| (format!("{PREFIX}{key}"), (*value).to_owned()));
+        Settings::read(&pairs.collect()).map_err(|problem| problem.to_string())
+    }
+
+    pub(in crate::restore) const URL: (&str, &str) = ("url", "file:///backups");
+
+    #[test]
+    fn a_point_that_cannot_be_meant_is_refused_by_its_key() {
+        let time = ("time", "2027-01-05T09:30:00Z");
+        for (pairs, key) in [
+            (&[time][..], TIME),
+            (&[URL, ("time", "15m")], TIME),
+            (&[URL, ("time", "2027-01-05 09:30")], TIME),
+            (&[URL, time, ("backup", "friday")], BACKUP),
+            (&[URL, ("timeline", "old")], TIMELINE),
+            (&[URL, ("brokers", "0")], BROKERS),
+        ] {
+            assert!(read(pairs).unwrap_err().contains(key), "{pairs:?}");
+        }
+        assert_eq!(read(&[]), Ok(None));
+    }
+
+    #[test]
+    fn brokers_agree_on_an_instant_however_it_is_written() {
+        let keys = |time| read(&[URL, ("time", time)]).unwrap().unwrap().keys();
+        assert_eq!(
+            keys("2027-01-05T10:30:00+01:00"),
+            keys("2027-01-05T09:30:00Z")
+        );
+        assert_ne!(keys("2027-01-05T09:30:01Z"), keys("2027-01-05T09:30:00Z"));
+    }
+}

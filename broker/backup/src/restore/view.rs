@@ -1,0 +1,207 @@
+//! Restores as the admin API shows them. Pure.
+
+use api::admin::{
+    ClusterRestore, Named, Owner, RestoreJob, RestoreKind, RestorePhase, RestoreSpec, RestoreState,
+    RestoredPoint,
+};
+use machine::metadata::image::Image;
+use machine::metadata::owner::Kind;
+use machine::metadata::restore::Source;
+use machine::metadata::restore::cluster::{Attempt, Phase};
+use machine::metadata::restore::job::{Job, State};
+use model::BrokerId;
+use uuid::Uuid;
+
+use super::director::{absence, disagreement, roll_call};
+use super::report::{Progress, Reports};
+use super::{Settings, jobs};
+
+/// RFC 3339.
+pub(super) fn time(time_ms: i64) -> String {
+    let time = jiff::Timestamp::from_millisecond(time_ms);
+    time.map_or_else(|_| format!("{time_ms} ms"), |time| time.to_string())
+}
+
+pub(super) fn point(source: &Source) -> RestoredPoint {
+    RestoredPoint {
+        timeline: source.timeline.to_string(),
+        number: source.point.number,
+        time_ms: source.point.time_ms,
+        cluster_id: source.cluster_id.clone(),
+        behind: Named {
+            count: source.behind,
+            first: source.first_behind.clone(),
+        },
+    }
+}
+
+pub(super) fn cluster(
+    image: &Image,
+    settings: Option<&Settings>,
+    reports: &Reports,
+) -> ClusterRestore {
+    let is_current = |attempt: &&Attempt| {
+        let has_keys = settings.is_none_or(|settings| settings.keys() == attempt.keys);
+        !image.is_restoring() || (has_keys && image.staged_attempt().is_some())
+    };
+    if let Some(attempt) = image.restore.cluster.as_deref().filter(is_current) {
+        return attempted(attempt, reports);
+    }
+    let store = settings.map(Settings::store);
+    let (phase, message) = match &store {
+        None if image.is_restoring() => (RestorePhase::Preparing, "preparing a restore".to_owned()),
+        None => (
+            RestorePhase::None,
+            "the cluster was not restored".to_owned(),
+        ),
+        Some(store) if image.is_blank() => (
+            RestorePhase::Preparing,
+            format!("preparing the restore from {store}"),
+        ),
+        Some(store) => (
+            RestorePhase::Ignored,
+            format!("the cluster has its own data, so nothing is restored from {store}"),
+        ),
+    };
+    let waiting = settings.and_then(|settings| roll_call(settings, reports).err());
+    let problem = waiting.or_else(|| preparing_problem(reports));
+    ClusterRestore {
+        phase,
+        message,
+        problem: problem.filter(|_| phase == RestorePhase::Preparing),
+        store,
+        point: None,
+        bytes_done: 0,
+        bytes_total: 0,
+    }
+}
+
+fn preparing_problem(reports: &Reports) -> Option<String> {
+    reports.values().find_map(|report| report.problem.clone())
+}
+
+fn attempted(attempt: &Attempt, reports: &Reports) -> ClusterRestore {
+    let (time, total) = (time(attempt.source.point.time_ms), attempt.bytes);
+    let mut shown = ClusterRestore {
+        phase: RestorePhase::Finished,
+        message: format!("the cluster was restored to {time}"),
+        problem: None,
+        store: Some(attempt.store.clone()),
+        point: Some(point(&attempt.source)),
+        bytes_done: total,
+        bytes_total: total,
+    };
+    match attempt.phase {
+        Phase::Finished => {}
+        Phase::Held => {
+            shown.phase = RestorePhase::Held;
+            shown.message += " and is held: nothing expires until `millrace restore finish`";
+        }
+        Phase::Copying => {
+            let done = total.min(progress(reports, attempt.id).map(|of| of.bytes).sum());
+            let problem = |id: &BrokerId| match reports.get(id) {
+                Some(of) if of.keys.as_ref() != Some(&attempt.keys) => {
+                    Some(disagreement(*id, of.keys.as_deref(), &attempt.keys))
+                }
+                _ => problem_of(reports, *id, attempt.id),
+            };
+            let problem = attempt.brokers.iter().find_map(problem);
+            shown.phase = RestorePhase::Copying;
+            shown.problem = problem.or_else(|| preparing_problem(reports));
+            shown.bytes_done = done;
+            shown.message = format!(
+                "restoring the cluster to {time}: {} of {} MiB",
+                done >> 20,
+                total.div_ceil(1 << 20)
+            );
+        }
+    }
+    if attempt.source.behind > 0 {
+        let behind = point(&attempt.source).behind;
+        shown.message += &format!("; these are as of their last upload: {behind}");
+    }
+    shown
+}
+
+fn progress(reports: &Reports, work: Uuid) -> impl Iterator<Item = &Progress> {
+    reports.values().filter_map(move |of| of.work.get(&work))
+}
+
+fn problem_of(reports: &Reports, id: BrokerId, work: Uuid) -> Option<String> {
+    let Some(report) = reports.get(&id) else {
+        return Some(absence(id));
+    };
+    let problem = report.work.get(&work)?.problem.as_ref()?;
+    Some(format!("broker {id}: {problem}"))
+}
+
+pub(super) fn job(id: &str, job: &Job, reports: &Reports) -> RestoreJob {
+    let mut shown = planned(id, job);
+    (shown.started_ms, shown.ended_ms) = (Some(job.started_ms), job.ended_ms);
+    shown.state = RestoreState::Running;
+    match &job.state {
+        State::LayingOut(topic) => {
+            let (work, factor) = (topic.id.0, topic.replicas.first().map_or(1, Vec::len));
+            let bytes: u64 = progress(reports, work).map(|of| of.bytes).sum();
+            let mut brokers = jobs::brokers(topic).into_iter();
+            shown.bytes_done = job.bytes.min(bytes / factor.max(1) as u64);
+            shown.problem = brokers.find_map(|id| problem_of(reports, id, work));
+        }
+        State::Publishing { filling: None, .. } => shown.messages = Some(0),
+        State::Publishing {
+            filling: Some(filling),
+            ..
+        } => {
+            let work = jobs::work_of(*filling);
+            let done = progress(reports, work).next().cloned().unwrap_or_default();
+            shown.bytes_done = job.bytes.min(done.bytes);
+            shown.messages = Some(done.messages);
+            shown.problem = problem_of(reports, filling.by, work);
+        }
+        State::Done { messages } => {
+            shown.state = RestoreState::Done;
+            (shown.bytes_done, shown.messages) = (job.bytes, *messages);
+        }
+        State::Failed(reason) => {
+            shown.state = RestoreState::Failed;
+            shown.problem = Some(reason.clone());
+        }
+        State::Cancelled => shown.state = RestoreState::Cancelled,
+    }
+    shown
+}
+
+pub(super) fn planned(id: &str, job: &Job) -> RestoreJob {
+    let (order, is_queue) = (&job.order, job.order.object.kind == Kind::Queue);
+    RestoreJob {
+        id: id.to_owned(),
+        spec: RestoreSpec {
+            kind: match is_queue {
+                true => RestoreKind::Queue,
+                false => RestoreKind::Topic,
+            },
+            vhost: is_queue.then(|| order.object.vhost.clone()),
+            name: order.object.name.clone(),
+            new_name: order.new_name.clone(),
+            time_ms: order.time_ms,
+            backup: order.backup.clone(),
+            timeline: order.timeline.map(|id| id.to_string()),
+        },
+        state: RestoreState::Planned,
+        problem: None,
+        point: point(&job.source),
+        owner: job.owner.clone().map(|owner| Owner {
+            installation: owner.installation,
+            namespace: owner.namespace,
+            name: owner.name,
+            uid: owner.uid,
+            created: owner.created,
+        }),
+        left_out: job.left_out.clone(),
+        bytes_done: 0,
+        bytes_total: job.bytes,
+        messages: None,
+        started_ms: None,
+        ended_ms: None,
+    }
+}

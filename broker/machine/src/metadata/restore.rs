@@ -1,0 +1,106 @@
+//! What the metadata keep about restores: that of the whole cluster, and the jobs that restore one topic or one queue.
+//!
+//! Restored objects enter the image only when their logs are on the disks. Every request needs level 10.
+
+pub mod cluster;
+pub mod job;
+pub mod plan;
+mod transplant;
+
+use std::sync::Arc;
+
+use imbl::{OrdMap, OrdSet, Vector};
+use model::archive::PointRef;
+use serde::{Deserialize, Serialize};
+use uuid::Uuid;
+
+use super::command::{Refusal, Reply};
+use super::feature::Level;
+use super::image::Image;
+
+pub use transplant::transplant;
+
+pub const LEVEL: Level = Level(10);
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Restore {
+    /// It stays for the life of the cluster, so the same keys never restore twice.
+    pub cluster: Option<Arc<cluster::Attempt>>,
+    /// The restored image as JSON, until the cluster opens.
+    staged: Vector<Arc<str>>,
+    /// The parent's [`Image::revision`] at the point.
+    revision_base: u64,
+    pub jobs: OrdMap<Arc<str>, Arc<job::Job>>,
+    /// The ids of the queues that jobs are filling.
+    filling: OrdSet<u64>,
+}
+
+/// The point that a restore reads.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Source {
+    pub timeline: Uuid,
+    pub point: PointRef,
+    /// Of the cluster that wrote the point.
+    pub cluster_id: String,
+    /// The number of restored logs that are older than the point.
+    pub behind: usize,
+    /// The names of the first ones.
+    pub first_behind: Vec<String>,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub enum Request {
+    Cluster(cluster::Request),
+    Job { id: Arc<str>, step: job::Step },
+}
+
+impl Restore {
+    pub fn is_unused(&self) -> bool {
+        self.cluster.is_none() && self.revision_base == 0 && self.jobs.is_empty()
+    }
+
+    /// Whether the queue still lacks some of its restored messages. No client may read it.
+    pub fn is_filling(&self, queue_id: u64) -> bool {
+        self.filling.contains(&queue_id)
+    }
+
+    fn phase(&self) -> Option<cluster::Phase> {
+        self.cluster.as_ref().map(|attempt| attempt.phase)
+    }
+}
+
+impl Image {
+    /// Whether retention, TTLs and every other expiry wait for `millrace restore finish`.
+    pub fn is_restore_held(&self) -> bool {
+        self.restore.phase() == Some(cluster::Phase::Held)
+    }
+
+    /// Whether a restore of the cluster has begun and not opened yet. No broker is let in.
+    pub fn is_restoring(&self) -> bool {
+        self.restore.phase() == Some(cluster::Phase::Copying)
+    }
+
+    /// Whether a transaction's partitions and its coordinator may have been restored from different instants.
+    pub fn is_restored_with_logs_behind(&self) -> bool {
+        let mut attempt = self.restore.cluster.iter();
+        attempt.any(|attempt| attempt.source.behind > 0)
+    }
+
+    /// As [`Image::index`], but it also grows across a restore. Shards and subjects keep revisions of the parent.
+    pub fn revision(&self) -> u64 {
+        self.restore.revision_base + self.index
+    }
+}
+
+pub(super) fn carry_out(
+    image: &mut Image,
+    request: Request,
+    now_ms: i64,
+) -> Result<Reply, Refusal> {
+    match request {
+        Request::Cluster(request) => cluster::carry_out(image, request, now_ms)?,
+        Request::Job { id, step } => job::carry_out(image, id, step, now_ms)?,
+    }
+    Ok(Reply::Done)
+}

@@ -1,0 +1,202 @@
+//! Decides what a job makes of an object of a point. Only the result is logged, so these rules may change between builds.
+//!
+//! The new object lacks every setting that would drop its old data.
+
+use std::sync::Arc;
+
+use model::archive::LogKey;
+use model::{Epoch, TopicId, TopicPartition};
+
+use super::super::command::Refusal;
+use super::super::failure;
+use super::super::image::{ConfigResource, Image, Queue, QueueKind, Topic};
+use super::super::owner::Kind;
+use super::super::topology::{SHOWN_TOPIC, retention};
+use super::job::{NewQueue, NewTopic, Order, State};
+use super::transplant::{is_local, replicas};
+use crate::ledger::Terms;
+use crate::placement::zones::{self, Rules};
+use crate::policy::{Matcher, PARKED_FROM, RESTORED_FROM};
+use crate::value::{Table, Value};
+
+const QUEUE_NAME_BYTES_MAX: usize = 255;
+const RETENTION_KEYS: [&str; 2] = ["retention.ms", "retention.bytes"];
+const DROPPING_ARGUMENTS: [&str; 6] = [
+    "x-expires",
+    "x-max-age",
+    "x-max-length",
+    "x-max-length-bytes",
+    "x-message-ttl",
+    "x-overflow",
+];
+
+#[derive(Clone, Debug, PartialEq)]
+pub struct Plan {
+    /// The first state of the job.
+    pub state: State,
+    /// The logs of the point that the job reads.
+    pub logs: Vec<LogKey>,
+    pub left_out: Vec<String>,
+}
+
+/// `parent` is the image of the point, and `live` the present one. `id` is for a new topic, and `stream_topic` is its name
+/// if the object is a stream.
+///
+/// # Errors
+/// [`Refusal::NotFound`] if the point lacks the object.
+pub fn plan(
+    parent: &Image,
+    live: &Image,
+    order: &Order,
+    (id, stream_topic): (TopicId, &str),
+) -> Result<Plan, Refusal> {
+    let (object, new_name) = (&order.object, order.new_name.as_str());
+    let missing = || Refusal::NotFound(object.name.as_str().into());
+    if object.kind != Kind::Queue {
+        let found = parent.topic_names.get(object.name.as_str());
+        let topic = found.and_then(|id| parent.topics.get(id));
+        return of_topic(parent, live, topic.ok_or_else(missing)?, (id, new_name));
+    }
+    if new_name.is_empty() || new_name.len() > QUEUE_NAME_BYTES_MAX || new_name.starts_with("amq.")
+    {
+        return Err(Refusal::InvalidArgument(format!(
+            "a queue's name has 1 to {QUEUE_NAME_BYTES_MAX} bytes, and does not begin with 'amq.'"
+        )));
+    }
+    let vhost = parent.vhosts.get(object.vhost.as_str());
+    let vhost = vhost.ok_or_else(missing)?;
+    let queue = vhost.queues.get(object.name.as_str());
+    let queue = queue.ok_or_else(missing)?;
+    let (arguments, mut left_out) =
+        kept_arguments(queue, Matcher::new(vhost).queue_arguments(queue));
+    let log = match queue.kind {
+        _ if !queue.durable || queue.exclusive.is_some() => {
+            return Err(Refusal::InvalidArgument(format!(
+                "queue '{}' was not durable, so no backup has its messages",
+                queue.name
+            )));
+        }
+        QueueKind::Stream { topic, .. } => {
+            let topic = parent.topics.get(&topic).ok_or_else(missing)?;
+            let mut plan = of_topic(parent, live, topic, (id, stream_topic))?;
+            if let State::LayingOut(topic) = &mut plan.state {
+                topic.stream = Some(arguments);
+            }
+            left_out.append(&mut plan.left_out);
+            return Ok(Plan { left_out, ..plan });
+        }
+        QueueKind::Classic { .. } => LogKey::Classic(queue.id),
+        QueueKind::Quorum { shard } => LogKey::Shard(shard),
+    };
+    let new = Queue {
+        name: new_name.into(),
+        arguments: Arc::new(arguments.clone()),
+        overrides: None,
+        ..Queue::clone(queue)
+    };
+    check_policies(live, &new)?;
+    let queue = NewQueue {
+        from: queue.id,
+        is_quorum: matches!(log, LogKey::Shard(_)),
+        arguments,
+    };
+    Ok(Plan {
+        state: State::Publishing {
+            queue,
+            filling: None,
+        },
+        logs: vec![log],
+        left_out,
+    })
+}
+
+fn of_topic(
+    parent: &Image,
+    live: &Image,
+    topic: &Topic,
+    (id, name): (TopicId, &str),
+) -> Result<Plan, Refusal> {
+    let rules = Rules::of(parent, &topic.name);
+    let replicas = replicas(live, parent, topic, &rules);
+    let Some(factor) = replicas.first().map(Vec::len) else {
+        return Err(Refusal::InvalidReplicationFactor(
+            "no broker is available to lead".to_owned(),
+        ));
+    };
+    let keeps_rules = rules.check(live, factor).is_ok();
+    let (mut configs, mut left_out) = (Vec::new(), Vec::new());
+    for (key, value) in parent.configs_of(&ConfigResource::Topic(Arc::clone(&topic.name))) {
+        let is_retention = RETENTION_KEYS.contains(&key.as_str());
+        if is_local(&key) || (is_retention && value.trim() == "-1") {
+            continue;
+        }
+        if is_retention
+            || key == failure::OWNER
+            || key.starts_with("remote.")
+            || key.starts_with("local.retention.")
+            || (key.starts_with(zones::PREFIX) && !keeps_rules)
+        {
+            left_out.push(key);
+        } else {
+            configs.push((key, value));
+        }
+    }
+    configs.extend(RETENTION_KEYS.map(|key| (key.to_owned(), "-1".to_owned())));
+    let epochs = topic.partitions.iter().map(|of| of.leader_epoch.0);
+    let new = NewTopic {
+        from: topic.id,
+        id,
+        name: name.to_owned(),
+        leader_epoch: Epoch(epochs.max().unwrap_or(0).saturating_add(1)),
+        replicas,
+        configs,
+        due_up_to_ms: topic.due_up_to_ms,
+        stream: None,
+    };
+    let log = |(partition, _)| {
+        let topic = topic.id;
+        LogKey::Partition(TopicPartition { topic, partition })
+    };
+    Ok(Plan {
+        state: State::LayingOut(new),
+        logs: (0..).zip(&topic.partitions).map(log).collect(),
+        left_out,
+    })
+}
+
+/// The arguments of the new queue, and the names of those that it lacks.
+fn kept_arguments(queue: &Queue, mut arguments: Table) -> (Table, Vec<String>) {
+    let ties = [
+        PARKED_FROM,
+        SHOWN_TOPIC,
+        Terms::ARGUMENT,
+        retention::AGE,
+        retention::BYTES,
+    ];
+    let is_left_out = |name: &&String| {
+        let name = name.as_str();
+        DROPPING_ARGUMENTS.contains(&name) || ties.contains(&name) || name.starts_with("x-source-")
+    };
+    let left_out: Vec<String> = arguments.keys().filter(is_left_out).cloned().collect();
+    arguments.retain(|name, _| !left_out.contains(name));
+    let from = Value::String(queue.name.to_string());
+    arguments.insert(RESTORED_FROM.to_owned(), from);
+    (arguments, left_out)
+}
+
+/// Users' policies do not hold for a restored queue. Operators' policies do.
+fn check_policies(live: &Image, new: &Queue) -> Result<(), Refusal> {
+    let Some(policies) = live.vhosts.get(&new.vhost).map(|vhost| Matcher::new(vhost)) else {
+        return Ok(());
+    };
+    let arguments = policies.queue_arguments(new);
+    let mut dropping = DROPPING_ARGUMENTS.into_iter();
+    let dropping = dropping.find(|name| arguments.contains_key(*name));
+    match dropping.zip(policies.held_by_queue(new).operator) {
+        None => Ok(()),
+        Some((argument, policy)) => Err(Refusal::InvalidArgument(format!(
+            "the operator policy '{}' would give queue '{}' {argument}, which drops messages; choose a name that it does not match",
+            policy.name, new.name
+        ))),
+    }
+}
