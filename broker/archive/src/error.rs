@@ -1,0 +1,75 @@
+//! The one error of the crate.
+
+use std::fmt::Display;
+use std::io;
+use std::sync::Arc;
+
+/// One sentence with the cause and the fix. It never contains a credential.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{text}")]
+pub struct Error {
+    text: Arc<str>,
+    /// The path of a missing or damaged object, and what is wrong with it.
+    damage: Option<Arc<(String, String)>>,
+}
+
+impl Error {
+    pub(crate) fn new(text: impl Into<Arc<str>>) -> Self {
+        let text = text.into();
+        Self { text, damage: None }
+    }
+
+    pub(crate) fn missing(object: &dyn Display) -> Self {
+        Self::of_object(object, "missing")
+    }
+
+    pub(crate) fn damaged(object: &dyn Display, how: &str) -> Self {
+        Self::of_object(object, &format!("damaged ({how})"))
+    }
+
+    fn of_object(object: &dyn Display, state: &str) -> Self {
+        let text = format!(
+            "the object {object} is {state}: put it back from a copy of the store, or use a point that `millrace backup verify` finds restorable"
+        );
+        Self {
+            text: text.into(),
+            damage: Some(Arc::new((object.to_string(), state.to_owned()))),
+        }
+    }
+
+    /// Whether an object is missing or damaged. Another try will not help then.
+    pub fn is_damage(&self) -> bool {
+        self.damage.is_some()
+    }
+
+    /// The path of the missing or damaged object, below the store's URL.
+    pub fn object(&self) -> Option<&str> {
+        self.damage.as_deref().map(|(object, _)| object.as_str())
+    }
+
+    /// What is wrong with that object, in a few words.
+    pub fn finding(&self) -> &str {
+        self.damage
+            .as_deref()
+            .map_or(&*self.text, |(_, how)| how.as_str())
+    }
+}
+
+impl From<Error> for io::Error {
+    fn from(error: Error) -> Self {
+        let kind = if error.is_damage() {
+            io::ErrorKind::InvalidData
+        } else {
+            io::ErrorKind::Other
+        };
+        Self::new(kind, error)
+    }
+}
+
+/// Separates damage, which a caller may be able to work around, from the failure of a request.
+pub(crate) fn apart<T>(result: Result<T, Error>) -> Result<Result<T, Error>, Error> {
+    match result {
+        Err(error) if !error.is_damage() => Err(error),
+        result => Ok(result),
+    }
+}

@@ -1,0 +1,44 @@
+//! The backup in an object store: its formats, and all requests to the store. It knows nothing of what a log contains.
+//!
+//! ```text
+//! <timeline>/points/<number>             written last, with create-if-absent
+//! <timeline>/objects/<deadline>-<id>     parcels, slabs and manifests
+//! ```
+//!
+//! No object is ever changed, and every byte of one is under a CRC. A missing or damaged object is an [`Error`] that names it.
+#![forbid(unsafe_code)]
+
+mod bucket;
+mod error;
+mod frame;
+mod head;
+mod location;
+mod parcels;
+mod point;
+mod read;
+mod replay;
+mod select;
+mod slab;
+mod slabs;
+mod store;
+mod sweep;
+mod timeline;
+mod upload;
+mod verify;
+
+#[cfg(test)]
+mod tests;
+
+pub use bucket::Counts;
+pub use error::Error;
+pub use head::{Covered, Head, Position, Wanted};
+pub use location::{InvalidSetting, Location};
+pub use parcels::Parcels;
+pub use point::{Body, Catalog, Parcel, Piece, Point, Summary};
+pub use select::{At, Overview, Selector};
+pub use slab::{Block, Chunk, Extent, Footer, Manifest, Slab};
+pub use slabs::{SlabWriter, Slabs};
+pub use store::Store;
+pub use sweep::Sweeper;
+pub use timeline::{Timeline, Written};
+pub use verify::{Run, Verdict, Verified};

@@ -1,0 +1,130 @@
+//! Writes the slabs and the manifest of one log.
+
+use bytes::Bytes;
+use model::archive::{ManifestRef, ObjectName};
+use parking_lot::Mutex;
+use uuid::Uuid;
+
+use crate::store::path_of;
+use crate::upload::{DEADLINE_MS, Upload};
+use crate::{Block, Chunk, Error, Footer, Manifest, Slab, Timeline, frame};
+
+/// A large job may take one second for each megabyte.
+const BYTES_PER_MS: u64 = 1_000;
+
+/// The objects of one job.
+pub struct Slabs {
+    timeline: Timeline,
+    deadlines: Mutex<Deadlines>,
+}
+
+struct Deadlines {
+    next_ms: i64,
+    /// Of the first object. Later ones have no earlier deadline.
+    first_ms: Option<i64>,
+}
+
+pub struct SlabWriter {
+    upload: Upload,
+    blocks: Vec<Block>,
+}
+
+impl Slabs {
+    pub(crate) fn new(timeline: Timeline, now_ms: i64) -> Self {
+        let deadlines = Mutex::new(Deadlines {
+            next_ms: now_ms + DEADLINE_MS,
+            first_ms: None,
+        });
+        Self {
+            timeline,
+            deadlines,
+        }
+    }
+
+    pub fn begin(&self) -> SlabWriter {
+        let bucket = self.timeline.store.bucket.clone();
+        SlabWriter {
+            upload: Upload::new(bucket, self.name()),
+            blocks: Vec::new(),
+        }
+    }
+
+    /// Gives the objects that are begun from now on the time to upload so many bytes.
+    pub fn allow_for(&self, bytes: u64) {
+        self.deadlines.lock().next_ms += (bytes / BYTES_PER_MS) as i64;
+    }
+
+    /// The earliest deadline of the job's objects.
+    pub fn deadline_ms(&self) -> i64 {
+        let deadlines = self.deadlines.lock();
+        deadlines.first_ms.unwrap_or(deadlines.next_ms)
+    }
+
+    pub async fn manifest(&self, manifest: &Manifest) -> Result<ManifestRef, Error> {
+        let is_in_order = manifest.slabs.is_sorted_by_key(|slab| slab.from);
+        let Some(reference) = manifest.reference(self.name()).filter(|_| is_in_order) else {
+            return Err(Error::new(format!(
+                "a manifest of {} has no slab, or has slabs out of order: report this as a bug",
+                manifest.log
+            )));
+        };
+        let bytes = frame::encode(manifest, Vec::new())?;
+        let (bucket, path) = (&self.timeline.store.bucket, path_of(&reference.object));
+        bucket.put(&path, bytes.into()).await?;
+        Ok(reference)
+    }
+
+    fn name(&self) -> ObjectName {
+        let mut deadlines = self.deadlines.lock();
+        let deadline_ms = deadlines.next_ms;
+        deadlines.first_ms.get_or_insert(deadline_ms);
+        ObjectName {
+            timeline: self.timeline.id,
+            deadline_ms,
+            id: Uuid::new_v4(),
+        }
+    }
+}
+
+impl SlabWriter {
+    /// A chunk without bytes still extends the slab's range.
+    pub async fn put(&mut self, chunk: Chunk) -> Result<(), Error> {
+        let extent = self.upload.append(&chunk.bytes).await?;
+        self.blocks.push(Block {
+            from: chunk.from,
+            to: chunk.to,
+            max_time_ms: chunk.max_time_ms,
+            extent,
+        });
+        Ok(())
+    }
+
+    /// The size of the chunks so far.
+    pub fn bytes(&self) -> u64 {
+        self.upload.len()
+    }
+
+    /// A slab needs at least one chunk, from which it has its range.
+    pub async fn finish(self, epoch: i64, extra: Bytes) -> Result<Slab, Error> {
+        let Self { mut upload, blocks } = self;
+        let (Some(first), Some(last)) = (blocks.first(), blocks.last()) else {
+            return Err(Error::new("a slab has no chunk: report this as a bug"));
+        };
+        let (from, to) = (first.from, last.to);
+        let times = blocks.iter().map(|block| block.max_time_ms);
+        let max_time_ms = times.max().unwrap_or(last.max_time_ms);
+        let (object, bytes) = (upload.object(), upload.len());
+        let footer = frame::encode(&Footer { blocks, extra }, Vec::new())?;
+        let footer = upload.append(&footer).await?;
+        upload.finish().await?;
+        Ok(Slab {
+            object,
+            from,
+            to,
+            epoch,
+            max_time_ms,
+            bytes,
+            footer,
+        })
+    }
+}

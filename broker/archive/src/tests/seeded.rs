@@ -1,0 +1,181 @@
+//! Random histories. `SEEDS=1000` runs more of them.
+
+use std::time::Duration;
+
+use uuid::Uuid;
+
+use super::cluster::{Cluster, MINUTE_MS};
+use super::faulty::{self, Faulty};
+use crate::store::path_of;
+use crate::{Error, Sweeper, Verdict};
+
+const WINDOW_MS: i64 = 120 * MINUTE_MS;
+const GRACE: Duration = Duration::from_secs(20 * 60);
+
+fn seeds() -> std::ops::Range<u64> {
+    0..std::env::var("SEEDS").map_or(8, |count| count.parse().unwrap())
+}
+
+async fn sweep(cluster: &Cluster, sweeper: &mut Sweeper) -> Result<u64, Error> {
+    let published: Vec<_> = cluster.published.values().copied().collect();
+    let (timeline, window) = (&cluster.timeline, &cluster.window);
+    timeline
+        .sweep(sweeper, window, &published, cluster.now_ms)
+        .await
+}
+
+/// Returns the number of deleted objects and of failed sweeps.
+async fn live(cluster: &mut Cluster, faulty: &Faulty, points: usize, seed: u64) -> (u64, u64) {
+    let (mut sweeper, mut deleted, mut failed) = (Sweeper::new(GRACE), 0, 0);
+    for step in 0..points {
+        if cluster.dice.one_in(20) {
+            cluster.name(&format!("b{step}"));
+        }
+        cluster.window.named.retain(|_| !cluster.dice.one_in(50));
+        cluster.step(WINDOW_MS).await;
+        if cluster.dice.one_in(40) {
+            sweeper = Sweeper::new(GRACE);
+        }
+        if cluster.dice.one_in(2) {
+            continue;
+        }
+        let before = faulty.paths().await;
+        let reads_left = cluster.dice.one_in(3).then(|| cluster.dice.below(20));
+        faulty.faults.lock().reads_left = reads_left;
+        let swept = sweep(cluster, &mut sweeper).await;
+        let has_failed = reads_left.is_some() && faulty.faults.lock().reads_left.take().is_none();
+        assert_eq!(swept.is_err(), has_failed, "seed {seed}: {swept:?}");
+        let count = swept.unwrap_or(0);
+        assert_eq!(
+            faulty.paths().await.len() as u64,
+            before.len() as u64 - count,
+            "seed {seed}"
+        );
+        (deleted, failed) = (deleted + count, failed + u64::from(has_failed));
+        for number in cluster.promised() {
+            let restored = cluster.restore(number).await;
+            assert_eq!(
+                restored.as_ref(),
+                Ok(&cluster.expected[&number]),
+                "seed {seed}, point {number}"
+            );
+        }
+    }
+    (deleted, failed)
+}
+
+#[tokio::test]
+async fn every_promised_point_replays_whatever_is_swept_and_a_failed_sweep_deletes_nothing() {
+    let (mut deleted, mut failed) = (0, 0);
+    for seed in seeds() {
+        let (store, faulty) = faulty::store();
+        let mut cluster = Cluster::new(seed, store.timeline(Uuid::new_v4()));
+        let counts = live(&mut cluster, &faulty, 100, seed).await;
+        (deleted, failed) = (deleted + counts.0, failed + counts.1);
+    }
+    assert!(deleted > 500 && failed > 20, "{deleted}, {failed}");
+}
+
+#[tokio::test]
+async fn verify_reads_each_object_once_and_agrees_with_a_restore_of_each_point() {
+    let mut verdicts = Vec::new();
+    for seed in seeds() {
+        let (store, faulty) = faulty::store();
+        let mut cluster = Cluster::new(seed, store.timeline(Uuid::new_v4()));
+        live(&mut cluster, &faulty, 40, seed).await;
+        let timeline = cluster.timeline.clone();
+        let overview = timeline.overview().await.unwrap().unwrap();
+        let paths = faulty.paths().await;
+        let requests = store.counts().requests;
+        assert_eq!(
+            timeline.verify(&overview).await.unwrap().damage,
+            [],
+            "seed {seed}"
+        );
+        assert!(
+            store.counts().requests - requests < 3 * paths.len() as u64,
+            "seed {seed}"
+        );
+
+        for _ in 0..8 {
+            let path = &paths[cluster.dice.below(paths.len())];
+            let whole = faulty.bytes(path).await;
+            let (mut changed, at) = (whole.clone(), cluster.dice.below(whole.len()));
+            changed[at] ^= 1;
+            let damaged = [None, Some(changed), Some(whole[..at].to_vec())];
+            faulty
+                .replace(path, damaged[cluster.dice.below(3)].clone())
+                .await;
+            let verified = timeline.verify(&overview).await.unwrap();
+            let context = format!("seed {seed}, {path}: {verified:?}");
+            assert!(
+                verified
+                    .damage
+                    .iter()
+                    .all(|of| of.object() == Some(path.as_ref())),
+                "{context}"
+            );
+            for number in cluster.promised() {
+                let run = verified
+                    .runs
+                    .iter()
+                    .find(|run| run.numbers.contains(&number));
+                let named = verified
+                    .named
+                    .iter()
+                    .find(|(of, _)| of.point.number == number);
+                let verdict = run.map_or_else(|| named.unwrap().1, |run| run.verdict);
+                let expected = match cluster.restore(number).await {
+                    Ok(content) => {
+                        assert_eq!(content, cluster.expected[&number], "{context}");
+                        Verdict::Restorable
+                    }
+                    Err(error) => {
+                        assert_eq!(error.object(), Some(path.as_ref()), "{context}");
+                        Verdict::Damaged
+                    }
+                };
+                assert_eq!(verdict, expected, "point {number}, {context}");
+                verdicts.push(verdict);
+            }
+            faulty.replace(path, Some(whole)).await;
+        }
+    }
+    assert!(verdicts.contains(&Verdict::Damaged) && verdicts.contains(&Verdict::Restorable));
+}
+
+#[tokio::test]
+async fn garbage_goes_after_the_grace_period_and_a_foreign_file_stays() {
+    let (store, faulty) = faulty::store();
+    let mut cluster = Cluster::new(1, store.timeline(Uuid::new_v4()));
+    let orphan = model::archive::ObjectName {
+        timeline: cluster.timeline.id(),
+        deadline_ms: cluster.now_ms,
+        id: Uuid::new_v4(),
+    };
+    let young = model::archive::ObjectName {
+        deadline_ms: i64::MAX,
+        ..orphan
+    };
+    let foreign = format!("{}/objects/1-notes", orphan.timeline).into();
+    let planted = [path_of(&orphan), path_of(&young), foreign];
+    for path in &planted {
+        faulty.replace(path, Some(vec![1])).await;
+    }
+    for _ in 0..60 {
+        cluster.step(WINDOW_MS).await;
+    }
+    let mut sweeper = Sweeper::new(GRACE);
+    for passed_ms in [0, 20 * MINUTE_MS - 1] {
+        cluster.now_ms += passed_ms;
+        assert_eq!(sweep(&cluster, &mut sweeper).await, Ok(0));
+    }
+    cluster.now_ms += 1;
+    assert!(sweep(&cluster, &mut sweeper).await.unwrap() > 40);
+    let left = faulty.paths().await;
+    assert_eq!(
+        planted.map(|path| left.contains(&path)),
+        [false, true, true]
+    );
+    assert!(!left.contains(&cluster.timeline.path(1)));
+}
