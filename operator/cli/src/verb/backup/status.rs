@@ -1,0 +1,74 @@
+//! The tables of `millrace backup status`.
+
+use anyhow::Result;
+use api::admin::{BackupPoint, BackupState, BackupStatus, NamedBackup, NamedBackupState};
+
+use super::{point, time};
+use crate::output::{self, Format, Table, counted, duration, known, section};
+
+pub(super) fn show(format: Format, status: &BackupStatus) -> Result<()> {
+    output::show(format, status, summary)?;
+    if format != Format::Table {
+        return Ok(());
+    }
+    let mut gaps = Table::new(["NO POINTS FROM", "TO"]);
+    for gap in &status.gaps {
+        gaps.row([time(gap.from_ms), time(gap.to_ms)]);
+    }
+    section(&gaps)?;
+    section(&named(&status.backups))
+}
+
+fn summary(status: &BackupStatus) -> Table<2> {
+    let mut table = Table::new(["BACKUP", status.state.name()]);
+    let mut row = |name: &str, value: Option<String>| {
+        if let Some(value) = value {
+            table.row([name.to_owned(), value]);
+        }
+    };
+    let with_age = |at: BackupPoint| {
+        let age = duration(status.now_ms.saturating_sub(at.time_ms) / 1_000);
+        format!("{}, {age} ago", point(at))
+    };
+    let length = |ms: u64| {
+        let length = jiff::SignedDuration::from_millis(i64::try_from(ms).ok()?);
+        (status.state != BackupState::Off).then(|| format!("{length:#}"))
+    };
+    let whole = status.newest_whole.filter(|at| Some(*at) != status.newest);
+    let (behind, incomplete) = (status.behind_count, status.incomplete_count);
+    let names = status.behind.join(", ");
+    let behind = (behind > 0).then(|| format!("{}: {names}", counted(behind, "log")));
+    let incomplete = (incomplete > 0).then(|| counted(incomplete, "log"));
+    row("problem", status.problem.clone());
+    row("store", status.store.clone());
+    row("timeline", status.timeline.clone());
+    row("interval", length(status.interval_ms));
+    row("window", length(status.window_ms));
+    row("oldest", status.oldest.map(with_age));
+    row("newest", status.newest.map(with_age));
+    row("newest with every log", whole.map(with_age));
+    row("as of an earlier time", behind);
+    row("still uploading", incomplete);
+    table
+}
+
+pub(super) fn named(backups: &[NamedBackup]) -> Table<5> {
+    let mut table = Table::new(["NAME", "STATE", "POINT", "TIME", "KEPT UNTIL"]);
+    for backup in backups {
+        let state = match backup.state {
+            NamedBackupState::Pending => "pending",
+            NamedBackupState::Ready => "ready",
+            NamedBackupState::Expired => "expired",
+            NamedBackupState::EarlierTimeline => "in an earlier timeline",
+            NamedBackupState::Unknown => "unknown",
+        };
+        table.row([
+            backup.name.clone(),
+            state.to_owned(),
+            known(backup.point.map(|point| point.number)),
+            known(backup.point.map(|point| time(point.time_ms))),
+            known(backup.keep_until_ms.map(time)),
+        ]);
+    }
+    table
+}
