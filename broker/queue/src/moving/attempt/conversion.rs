@@ -11,7 +11,7 @@ use broker_runtime::clock::{now, sleep, timeout};
 use futures::future::join_all;
 use machine::metadata::topology::conversion;
 use machine::queue::{Config, Kind, Version};
-use model::ShardId;
+use model::{BrokerId, ShardId};
 
 use super::{Attempt, LOOK_AGAIN, PART_BYTES_MAX};
 use crate::classic::moving::{Frozen, Progress};
@@ -30,8 +30,8 @@ const PAUSE_MAX: Duration = Duration::from_secs(3);
 const DRAIN_LOOK_AGAIN: Duration = Duration::from_millis(10);
 /// How long the shard may take for one step. Publishers wait for the last steps.
 const STEP_TIMEOUT: Duration = Duration::from_secs(10);
-/// How long a member may take to measure its disk. A silent one does not hold the conversion up.
-const ROOM_TIMEOUT: Duration = Duration::from_secs(2);
+/// How long a broker may take to answer a check before the copy.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 
 struct Conversion<'a> {
     attempt: &'a Attempt<'a>,
@@ -51,11 +51,12 @@ impl Attempt<'_> {
         let room_bytes = conversion.begin().await?;
         if let Err(error) = conversion.catch_up().await {
             // The copy may have caused the alarm, which blocks all publishers. The next one must not do that again.
-            conversion.check_no_alarm().inspect_err(|_| {
+            if conversion.has_full_member() {
                 let bytes = room_bytes.max(conversion.copied_bytes).saturating_mul(2);
                 let failures = &self.links.moves().failures;
                 failures.require_room(self.queue.id, bytes);
-            })?;
+            }
+            conversion.check_no_alarm()?;
             return Err(error);
         }
         self.home.pause().await?;
@@ -107,30 +108,39 @@ impl Conversion<'_> {
             .map_or(Ok(()), |id| Err(MoveError::DiskAlarm(*id)))
     }
 
+    /// The copy fills only the disks of the shard's members.
+    fn has_full_member(&self) -> bool {
+        let (links, members) = (self.attempt.links, self.members());
+        let full = links.pressure().full_disks(links.broker());
+        full.iter().any(|broker| members.contains(broker))
+    }
+
+    fn members(&self) -> BTreeSet<BrokerId> {
+        let image = self.attempt.links.image();
+        let shard = image.shards.get(&self.shard);
+        let members = shard.into_iter().flat_map(|shard| &shard.members);
+        members.copied().collect()
+    }
+
     /// Spares a copy that the hand-over would refuse.
     async fn check_no_replay(&self) -> Result<(), MoveError> {
-        let brokers = self.attempt.links.answering_brokers().into_iter();
-        let ask = |broker| timeout(ROOM_TIMEOUT, self.attempt.call(broker, Call::NoReplay));
-        let mut answers = join_all(brokers.map(ask)).await.into_iter().flatten();
-        let refusal = answers.find(|answer| matches!(answer, Err(MoveError::Refused(..))));
-        refusal.transpose().map(drop)
+        let brokers = self.attempt.links.answering_brokers();
+        self.ask_each(brokers, || Call::NoReplay).await
     }
 
     async fn check_room(&self, bytes: u64) -> Result<(), MoveError> {
-        let (image, answering) = (
-            self.attempt.links.image(),
-            self.attempt.links.answering_brokers(),
-        );
-        let shard = image.shards.get(&self.shard);
-        let members = shard.into_iter().flat_map(|shard| &shard.members);
-        let members = members.filter(|member| answering.contains(member));
-        let ask = |member: &_| {
-            timeout(
-                ROOM_TIMEOUT,
-                self.attempt.call(*member, Call::Room { bytes }),
-            )
-        };
-        let calls = Vec::from_iter(members.map(ask));
+        let brokers = &self.members() & &self.attempt.links.answering_brokers();
+        self.ask_each(brokers, || Call::Room { bytes }).await
+    }
+
+    /// Fails with the first refusal. A silent broker does not hold the conversion up.
+    async fn ask_each(
+        &self,
+        brokers: BTreeSet<BrokerId>,
+        call: impl Fn() -> Call,
+    ) -> Result<(), MoveError> {
+        let ask = |broker| timeout(ANSWER_TIMEOUT, self.attempt.call(broker, call()));
+        let calls = Vec::from_iter(brokers.into_iter().map(ask));
         let mut answers = join_all(calls).await.into_iter().flatten();
         let refusal = answers.find(|answer| matches!(answer, Err(MoveError::Refused(..))));
         refusal.transpose().map(drop)
