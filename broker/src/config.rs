@@ -37,6 +37,10 @@ pub struct Container {
     pub users: Option<api::secret::Secret>,
     /// Files of definitions, for each start.
     pub definitions: Vec<PathBuf>,
+    /// No user with rights for AMQP may have a password.
+    pub has_only_tokens: bool,
+    /// The default virtual host of a broker without a default user, for each start.
+    pub vhost: Option<String>,
 }
 
 /// The keys of a file in Java's properties format.

@@ -5,7 +5,7 @@ const { createServer } = require("node:http");
 const { text } = require("node:stream/consumers");
 const { pathToFileURL } = require("node:url");
 
-const state = { groups: {}, lifetime: 600, key: "key1", padding: "", isDown: false, areKeysDown: false };
+const state = { groups: {}, lifetime: 600, key: "key1", padding: "", isDown: false, areKeysDown: false, renews: true };
 const page = (body) => `<!doctype html><title>Provider</title><link rel=icon href="data:,">${body}`;
 const withButton = (ctx, form, id) => void (ctx.body = page(`${form}<button form="${id}">Continue</button>`));
 const keyOf = (kid) => ({ ...generateKeyPairSync("ec", { namedCurve: "P-256" }).privateKey.export({ format: "jwk" }), kid });
@@ -26,7 +26,7 @@ const configuration = () => ({
     { client_id: "app", client_secret: "app", response_types: [], grant_types: ["client_credentials"] },
   ],
   pkce: { required: () => true },
-  issueRefreshToken: () => true,
+  issueRefreshToken: () => state.renews,
   // A second use of a refresh token ends its login.
   rotateRefreshToken: true,
   ttl: { AccessToken: () => state.lifetime, ClientCredentials: () => state.lifetime },

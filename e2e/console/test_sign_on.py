@@ -86,7 +86,7 @@ def both(tmp_path_factory):
 
 @pytest.fixture
 def provider(both):
-    both[0].set(groups=GROUPS, lifetime=600, padding="", isDown=False, areKeysDown=False)
+    both[0].set(groups=GROUPS, lifetime=600, padding="", isDown=False, areKeysDown=False, renews=True)
     return both[0]
 
 
@@ -239,6 +239,16 @@ def test_a_session_outlasts_a_new_key_that_cannot_be_fetched(provider, cluster, 
     provider.set(areKeysDown=False)
     # The first refresh token is spent, and the other broker knows no renewal. So the 503 must have brought the new tokens.
     until("the new key", lambda: status_at(1) == 200)
+
+
+def test_a_session_without_a_refresh_token_ends_with_its_key(provider, cluster, page):
+    provider.set(renews=False)
+    log_in(page, cluster, "ann")
+    expect_user(page, "ann")
+    provider.set(key="key5")
+    # A token with the new key makes the broker fetch the keys.
+    until("the new key", lambda: status(cluster, f"{origin(cluster, 0)}/api/whoami", provider.token("rabbitmq.tag:management")) == 200)
+    until("the end of the session", lambda: "/login" in page.goto(f"{origin(cluster, 0)}/console/").url)
 
 
 def test_a_logout_needs_no_provider(provider, cluster, page):

@@ -145,14 +145,15 @@ def test_the_usual_health_checks_pass_until_an_alarm_fails_those_that_ask_for_it
     for line, meaning in checks:
         assert container.execute("/bin/sh", "-c", line).returncode == (meaning == "no alarm"), line
     unknown = container.execute("/bin/sh", "-c", "curl --fail localhost:15672")
-    assert unknown.returncode == 1 and "/millrace, health" in unknown.stderr
+    assert unknown.returncode == 127 and "/millrace, health" in unknown.stderr
 
 
 def test_local_mode_serves_published_ports_and_warns_of_what_is_open(start: Start) -> None:
     container = start("a", command="/millrace local --brokers 1 --bind 0.0.0.0 --advertise 127.0.0.1").await_startup("Stop with Ctrl-C.")
     assert through_kafka(container.publish(9092, 9092), "plain") == [b"hello"]
     assert through_amqp(amqp(container.publish(5672)), "plain") == b"after 0"
-    assert "Brokers by zone" in overview(container.publish(15672), "guest", "guest")
+    page = overview(container.publish(15672), "guest", "guest")
+    assert "Brokers by zone" in page and "has the default password" in page
     assert not container.is_open(9644) and not container.is_open(7644)
     assert "ask for no login" in container.log() and "has the default password" in container.log()
 

@@ -210,7 +210,7 @@ async fn bring_up(
     let started = Instant::now();
     let access = certificates.map(|c| c.access.clone()).unwrap_or_default();
     wait_ready(layout, &access, report).await?;
-    let admin = Admin::with_access(layout.addresses(2), access)?;
+    let admin = Admin::with_access(layout.addresses("ADMIN"), access)?;
     if layout.security.is_some() || !manifests.users.is_empty() {
         let level = admin.features().await?.level;
         if level < crate::user::LEVEL {
@@ -255,7 +255,7 @@ async fn wait_ready(
     report: &mut Report<impl Write>,
 ) -> Result<(), Error> {
     let mut notice = Instant::now() + WAITING_NOTICE;
-    for (i, address) in layout.addresses(2).into_iter().enumerate() {
+    for (i, address) in layout.addresses("ADMIN").into_iter().enumerate() {
         let broker = Admin::with_access([address], access.clone())?;
         while !broker.ready().await.unwrap_or(false) {
             if Instant::now() >= notice {
@@ -357,10 +357,15 @@ fn lay_out(
         .and_then(|highest| Ports::moved(highest, brokers))
         .ok_or(Error::PortOffset { offset })?;
     let are_free = |first: u16| (0..brokers).all(|i| is_free(first + i));
+    let has_two_registries = security
+        .as_ref()
+        .is_some_and(|s| s.plain == security::Plain::Kept);
+    let are_all_free =
+        |first: u16| are_free(first) && (!has_two_registries || are_free(first + distance));
     // Many machines run another registry on this port, and a cluster without the registry still works.
     ports.registry = ports
         .registry
-        .filter(|first| options.serves_registry && are_free(*first) && are_free(first + distance));
+        .filter(|first| options.serves_registry && are_all_free(*first));
     Ok(Layout {
         cluster_id: dir.cluster.id.clone(),
         brokers,
@@ -482,7 +487,8 @@ fn beside(file: &Path) -> PathBuf {
 
 /// Appears whole: written beside and renamed.
 fn write_ready_file(file: &Path, layout: &Layout) -> Result<(), Error> {
-    let [kafka, amqp, admin, management] = [0, 1, 2, 4].map(|n| layout.addresses(n).join(","));
+    let [kafka, amqp, admin, management] =
+        ["KAFKA", "AMQP", "ADMIN", "MANAGEMENT"].map(|name| layout.addresses(name).join(","));
     let mut text = format!("kafka={kafka}\namqp={amqp}\nadmin={admin}\nmanagement={management}\n");
     if layout.ports.registry.is_some() {
         text += &format!("registry={}\n", layout.registry_urls().join(","));

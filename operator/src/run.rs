@@ -41,6 +41,7 @@ use crate::{MANAGER, cluster, release, served, telemetry};
 /// A reconcile that takes longer to end after SIGTERM is dropped, and mended by the next leader:
 /// well below the pod's grace period, so that the lead is always handed over.
 const WIND_UP: Duration = Duration::from_secs(10);
+const DISCOVERY_RETRY_INTERVAL: Duration = Duration::from_secs(2);
 
 type Stop = Shared<Pin<Box<dyn Future<Output = ()> + Send + Sync>>>;
 
@@ -107,6 +108,20 @@ async fn lead(client: Client, args: Args, metrics: Metrics, kinds: Kinds) -> any
     }
 }
 
+/// Asks until the API server answers. With a wrong guess, the operator would write fields that older CRDs drop.
+async fn serves_v1(client: &Client) -> bool {
+    loop {
+        match client.list_api_group_resources("millrace.dev/v1").await {
+            Ok(_) => return true,
+            Err(kube::Error::Api(status)) if status.code == 404 => return false,
+            Err(error) => {
+                tracing::warn!(%error, "cannot read the version of the CRDs; trying again")
+            }
+        }
+        tokio::time::sleep(DISCOVERY_RETRY_INTERVAL).await;
+    }
+}
+
 async fn work(client: Client, args: &Args, metrics: Metrics, kinds: Kinds, stop: Stop) {
     let scope = Scope::new(client.clone(), &args.namespace);
     let resources = kinds.resources();
@@ -124,11 +139,10 @@ async fn work(client: Client, args: &Args, metrics: Metrics, kinds: Kinds, stop:
         reporter,
         metrics,
     };
-    let served = desk
-        .client
-        .list_api_group_resources("millrace.dev/v1")
-        .await;
-    let has_new_crds = !matches!(served, Err(kube::Error::Api(status)) if status.code == 404);
+    let has_new_crds = tokio::select! {
+        is_served = serves_v1(&desk.client) => is_served,
+        () = stop.clone() => return,
+    };
     if !has_new_crds {
         tracing::warn!(
             "the CRDs are older than this operator, so clusters upgrade all at once, or with an upgrade window not at all; update the CRDs, then restart the operator"
@@ -306,4 +320,35 @@ fn signal() -> anyhow::Result<Stop> {
         }
     });
     Ok(stop.shared())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::atomic::{AtomicUsize, Ordering};
+
+    use axum::http::StatusCode;
+    use serde_json::json;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_failed_discovery_is_repeated() {
+        for (last, is_served) in [(200, true), (404, false)] {
+            let asked = Arc::new(AtomicUsize::new(0));
+            let answer = move || {
+                let code: u16 = match asked.fetch_add(1, Ordering::Relaxed) {
+                    0 => 500,
+                    _ => last,
+                };
+                let body = match code {
+                    200 => json!({ "groupVersion": "millrace.dev/v1", "resources": [] }),
+                    _ => json!({ "status": "Failure", "code": code }),
+                };
+                std::future::ready((StatusCode::from_u16(code).unwrap(), body.to_string()))
+            };
+            let server =
+                axum::Router::new().route("/apis/millrace.dev/v1", axum::routing::get(answer));
+            assert_eq!(serves_v1(&Client::new(server, "shop")).await, is_served);
+        }
+    }
 }

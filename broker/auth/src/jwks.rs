@@ -40,6 +40,11 @@ impl Provider {
         }
     }
 
+    /// Each fetch that succeeds gives another allocation.
+    pub(crate) fn current_keys(&self) -> Arc<KeySet> {
+        self.keys.borrow().clone()
+    }
+
     pub(crate) async fn verify(&self, token: &[u8]) -> Result<Token, Rejected> {
         let verify =
             |keys: Arc<KeySet>| keys.verify(token, &self.settings.expected, wall_ms() / 1_000);

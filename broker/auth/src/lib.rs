@@ -40,7 +40,7 @@ pub use listener::{Bound, Listener, Listeners, Origin};
 pub use login::{Login, Proof};
 pub use logins::{Logins, UsersError};
 pub use permissions::Permissions;
-pub use rights::Rights;
+pub use rights::{Rights, scope_action};
 pub use security::{
     Resumed, Security, SessionCookies, SessionLogin, SessionRefused, SessionToken, StartError,
     Unauthenticated,

@@ -75,6 +75,11 @@ impl Logins {
         })))
     }
 
+    /// The users as the start or the last login found them.
+    pub(crate) fn last_read(&self) -> Arc<Users> {
+        self.0.known.lock().users.clone()
+    }
+
     /// The users as they are now.
     pub async fn users(&self) -> Arc<Users> {
         let inner = self.0.clone();

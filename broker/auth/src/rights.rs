@@ -32,7 +32,7 @@ impl Rights {
             || self
                 .scopes
                 .iter()
-                .any(|scope| scope.allows(&self.vhost, in_scopes(action), name))
+                .any(|scope| scope.allows(&self.vhost, scope_action(action), name))
     }
 
     /// For a routing key of a topic exchange. The caller also asks [`Self::allow`].
@@ -42,13 +42,15 @@ impl Rights {
         let by_user = (self.scopes.is_empty() || stored.allow(action, exchange))
             && stored.allow_topic(action, exchange, routing_key);
         let fits = |scope: &Scope| {
-            scope.allows(vhost, in_scopes(action), exchange) && scope.allows_key(vhost, routing_key)
+            scope.allows(vhost, scope_action(action), exchange)
+                && scope.allows_key(vhost, routing_key)
         };
         by_user || self.scopes.iter().any(fits)
     }
 }
 
-fn in_scopes(action: Action) -> oauth::Action {
+/// The same action as a scope names it.
+pub fn scope_action(action: Action) -> oauth::Action {
     match action {
         Action::Configure => oauth::Action::Configure,
         Action::Write => oauth::Action::Write,

@@ -230,7 +230,7 @@ fn check_names(config: &Config, problems: &mut Vec<Problem>) {
         .keys()
         .filter(|key| is_secured && protection::unprefixed(key).is_some())
         // `tokens::check_used` checks the prefixes of these.
-        .filter(|key| !key.contains(".millrace.oauthbearer."))
+        .filter(|key| !api::oauth::is_sign_on_key(key))
     {
         if let Some((name, _)) = key
             .strip_prefix("listener.name.")

@@ -64,6 +64,12 @@ impl Bootstrap {
         if let Some(users) = &container.users {
             self.set_passwords(users.expose()).await?;
         }
+        if container.has_only_tokens {
+            self.check_no_passwords().await?;
+        }
+        if let Some(vhost) = &container.vhost {
+            self.create_vhost(vhost).await?;
+        }
         for file in &container.definitions {
             let is_whole = definition::load(self.api.clone(), file).await;
             ensure!(

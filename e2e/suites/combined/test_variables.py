@@ -8,7 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pika
-from broker import LISTENERS, Broker, free_port, until
+from broker import DEADLINE_S, LISTENERS, Broker, free_port, until
 from cases import Case
 from confluent_kafka import KafkaException
 from confluent_kafka.admin import AdminClient
@@ -85,6 +85,26 @@ class Users(Case):
         one.kill()
         start([one], {"RABBITMQ_DEFAULT_USER": "shop"})
         self.assertIn("default_user and default_pass are ignored", one.log.read_text())
+
+    def test_only_tokens_get_their_virtual_host_and_start_beside_no_password(self):
+        (one,) = self.containers(1, APP)
+        one.kill()
+        keys, conf = Path(one.folder.name, "keys.json"), Path(one.folder.name, "rabbitmq.conf")
+        keys.write_text('{"keys": []}')
+        tokens = f"auth_backends.1 = oauth2\nauth_oauth2.resource_server_id = mq\nauth_oauth2.jwks_uri = {keys.as_uri()}\n"
+        conf.write_text(tokens)
+        one.variables |= {"RABBITMQ_CONFIG_FILE": str(conf), "RABBITMQ_DEFAULT_VHOST": "orders"}
+        refused = subprocess.run([os.environ["MILLRACE"], "broker"], env=one.variables, capture_output=True, text=True, timeout=DEADLINE_S)
+        self.assertEqual(refused.returncode, 1)
+        self.assertIn("the stored user app logs in by password", refused.stdout + refused.stderr)
+        conf.write_text(f"{tokens}auth_backends.2 = internal")
+        one.start()
+        one.admin("DELETE", "users/app")
+        self.assertNotIn("orders", str(one.admin("GET", "vhosts")))
+        one.kill()
+        conf.write_text(tokens)
+        one.start()
+        self.assertIn("orders", str(one.admin("GET", "vhosts")))
 
     def test_a_deleted_default_user_stays_deleted_after_the_loss_of_a_volume(self):
         first, second, _ = self.containers(3, APP)

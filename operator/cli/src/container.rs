@@ -42,6 +42,8 @@ pub(crate) fn config(overrides: &[String]) -> Result<broker::Config> {
             .map(|all| Secret::new(all.to_string())),
         users: container.users.map(|all| Secret::new(all.to_string())),
         definitions: container.definitions,
+        has_only_tokens: container.has_only_tokens,
+        vhost: container.vhost,
     });
     Ok(config)
 }

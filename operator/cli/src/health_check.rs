@@ -19,6 +19,9 @@ const REDIRECTIONS: [&str; 5] = [
 const ADVICE: &str = "this image has no shell and none of Kafka's scripts, and runs only the usual health checks; \
                       use [CMD, /millrace, health], or another verb of /millrace";
 
+/// A shell's exit code for an unknown command. Testcontainers for Go repeats its check of a port after any other failure.
+const NOT_FOUND: u8 = 127;
+
 /// A command line of this binary, with the name under which it runs.
 type Step = Vec<String>;
 
@@ -26,7 +29,7 @@ pub(crate) fn is_program(name: &str) -> bool {
     name == "sh" || KAFKA_TOOLS.contains(&name.trim_end_matches(".sh"))
 }
 
-/// `words` lacks the program. Exits with 1 after any failure, because Docker reserves 2.
+/// `words` lacks the program. A check that fails exits with 1, because Docker reserves 2.
 pub(crate) fn run(program: &str, words: &[OsString]) -> ExitCode {
     let words = words.iter().map(|word| word.to_string_lossy().into_owned());
     let words = Vec::from_iter([program.to_owned()].into_iter().chain(words));
@@ -36,7 +39,10 @@ pub(crate) fn run(program: &str, words: &[OsString]) -> ExitCode {
     };
     let Some(steps) = steps else {
         eprintln!("{program}: {ADVICE}");
-        return ExitCode::FAILURE;
+        return match program {
+            "sh" => ExitCode::from(NOT_FOUND),
+            _ => ExitCode::FAILURE,
+        };
     };
     for (nth, step) in (1..).zip(&steps) {
         match start(step, nth == steps.len()) {

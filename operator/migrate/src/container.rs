@@ -63,6 +63,10 @@ pub struct Container {
     /// Definitions with the users of Kafka's variables, for each start.
     pub users: Option<Value>,
     pub definitions: Vec<PathBuf>,
+    /// No user with rights for AMQP may have a password.
+    pub has_only_tokens: bool,
+    /// The default virtual host of a broker without a default user, for each start.
+    pub vhost: Option<String>,
     /// Each names a variable, a key or a file, and says why it is ignored.
     pub ignored: Vec<(String, &'static str)>,
     pub notes: Vec<String>,

@@ -263,6 +263,18 @@ pub(crate) fn definitions(keys: &Keys) -> Option<&str> {
         .map(String::as_str)
 }
 
+pub(crate) const REPLACED_BY_DEFINITIONS: &str =
+    "as in RabbitMQ, the definitions take the place of the default user and virtual host";
+
+/// The stated keys that describe the default user.
+pub(crate) fn default_user_keys(keys: &Keys) -> impl Iterator<Item = &str> {
+    keys.keys().map(String::as_str).filter(|key| {
+        matches!(*key, "default_user" | "default_pass")
+            || key.starts_with("default_user_tags.")
+            || key.starts_with("default_permissions.")
+    })
+}
+
 pub(crate) fn has_tls(keys: &Keys) -> bool {
     keys.keys()
         .any(|key| key.starts_with("listeners.ssl.") || key == "management.ssl.port")

@@ -222,11 +222,12 @@ impl Layout {
             .collect()
     }
 
-    /// Addresses of listener `n` of [`Ports::of`], all brokers.
+    /// Addresses of the listener with this name, on all brokers.
     #[must_use]
-    pub fn addresses(&self, n: usize) -> Vec<String> {
+    pub fn addresses(&self, name: &str) -> Vec<String> {
         let listeners = self.listeners();
-        (listeners.get(n)).map_or_else(Vec::new, |listener| self.addresses_of(listener))
+        let named = listeners.iter().find(|listener| listener.name == name);
+        named.map_or_else(Vec::new, |listener| self.addresses_of(listener))
     }
 
     pub(super) fn addresses_of(&self, listener: &Listener) -> Vec<String> {

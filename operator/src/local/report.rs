@@ -71,6 +71,9 @@ impl<W: Write> Report<W> {
                 "warning: Kafka and the schema registry ask for no login, and other machines can reach them; {fix}"
             ));
         }
+        if layout.plain() == Plain::Amqp && layout.reach.is_exposed() {
+            self.say("warning: AMQP takes passwords without TLS, and other machines can reach it; remove the listener with InsecurePlaintext");
+        }
         if layout.admits_remote_guest(spec) {
             self.say("warning: the user guest has the default password, and can log in from other machines; add --tls");
         }
@@ -100,7 +103,7 @@ impl<W: Write> Report<W> {
         if let Some(security) = &layout.security {
             return self.secured(layout, security);
         }
-        let [kafka, amqp, _] = [0, 1, 2].map(|n| layout.addresses(n).join(","));
+        let [kafka, amqp] = ["KAFKA", "AMQP"].map(|name| layout.addresses(name).join(","));
         self.print(format_args!(
             "\nKafka bootstrap: {kafka}\nAMQP:            {}\nData:            {}\n\
              Stop with Ctrl-C.\n",
@@ -131,7 +134,7 @@ impl<W: Write> Report<W> {
     /// Names the files that hold the administrator's password, and never the password.
     fn secured(&mut self, layout: &Layout, security: &Settings) {
         let mechanisms: Vec<&str> = security.spec.mechanisms.iter().map(|m| m.name()).collect();
-        let kafka = layout.addresses(0).join(",");
+        let kafka = layout.addresses("KAFKA").join(",");
         let name = if security.generates_administrator {
             ADMINISTRATOR
         } else {

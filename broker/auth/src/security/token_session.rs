@@ -3,6 +3,8 @@
 //! The browser keeps the tokens, encrypted. The key follows from the session's cookie and from a random value in the stored
 //! session. So every broker can read them, a cookie alone or the metadata alone gives no token, and a logout destroys the key.
 
+use std::sync::Arc;
+
 use api::secret::Secret;
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -83,7 +85,7 @@ impl Security {
     /// Also returns the tokens that replace `tokens`. They are renewed when they are due, and when their key is withdrawn.
     async fn current_login(&self, origin: &Origin, tokens: &Tokens) -> (Current, Option<Tokens>) {
         let Some((sign_on, refresh)) = self.0.sign_on.as_ref().zip(tokens.refresh.as_ref()) else {
-            return (current(self.login_of(origin, tokens).await), None);
+            return (self.login_without_renewal(origin, tokens).await, None);
         };
         if !tokens.is_due()
             && let Ok(login) = self.login_of(origin, tokens).await
@@ -102,6 +104,15 @@ impl Security {
                 (Some(login.map_err(|_| outage.into())), None)
             }
         }
+    }
+
+    /// A key that a new fetch lacks is withdrawn, and no other token will come. So the session ends.
+    async fn login_without_renewal(&self, origin: &Origin, tokens: &Tokens) -> Current {
+        let provider = origin.listener.provider.as_ref()?;
+        let known = provider.current_keys();
+        let verified = self.login_of(origin, tokens).await;
+        let has_fetched = !Arc::ptr_eq(&known, &provider.current_keys());
+        current(verified).filter(|login| login.is_ok() || !has_fetched)
     }
 
     async fn login_of(&self, origin: &Origin, tokens: &Tokens) -> Result<Login, Rejected> {

@@ -152,6 +152,11 @@ fn a_protection_that_would_not_hold_is_refused_with_its_key() {
             "no listener is named sls",
         ),
         (
+            "SSL",
+            format!("{store}|listener.name.typo.millrace.oauthbearer.jwks.truststore.location=/ca"),
+            "no listener is named typo",
+        ),
+        (
             "SASL_SSL",
             format!("{sasl}=GSSAPI"),
             "GSSAPI is not provided",

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use api::admin::{AccessKind, AccessQuery, AccessReport, AccessRight, AccessVerdict, ErrorCode};
-use api::oauth::{self, Scope};
+use api::oauth::Scope;
 use axum::Json;
 use axum::extract::State;
 use broker_auth::topics::{self, DEFAULT_VHOST};
@@ -279,11 +279,7 @@ fn by_scopes(
     name: &str,
     notes: &mut Vec<String>,
 ) -> Vec<AccessRight> {
-    let asked = match action {
-        Action::Configure => oauth::Action::Configure,
-        Action::Write => oauth::Action::Write,
-        Action::Read => oauth::Action::Read,
-    };
+    let asked = broker_auth::scope_action(action);
     let mut reasons = BTreeMap::<&str, Vec<String>>::new();
     for (group, text) in scopes.iter().copied() {
         match Scope::parse(text, |_| None) {

@@ -10,12 +10,13 @@ use axum::response::{Html, IntoResponse as _, Redirect, Response};
 use axum::routing::get;
 use axum::{Extension, Router};
 use broker_auth::audit::Event;
-use broker_auth::{Listener, SessionLogin};
+use broker_auth::{Listener, SessionLogin, SessionToken};
 use broker_net::http::Client;
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
 use crate::input::Input;
+use crate::page::Route;
 use crate::problem::{Problem, Result};
 use crate::session::{self, Browser};
 use crate::view::{Link, Page, Reply, layout};
@@ -108,16 +109,7 @@ async fn admit(
     let (security, is_post) = (&console.parts.security, head.method == Method::POST);
     let path = head.uri.path().trim_start_matches("/console/");
     let query = Input::parse(head.uri.query().unwrap_or_default().as_bytes());
-    if is_post && !browser.is_same_origin {
-        return Err(Problem::forbidden(
-            "this form was not sent from the console; a proxy must pass the headers Host and Origin on",
-        ));
-    }
-    if browser.origin.listener.needs_lease() && !security.is_current().await {
-        return Err(Problem::unavailable(
-            "this broker is cut off from the metadata quorum, so it cannot check logins; try another broker",
-        ));
-    }
+    check_request(&console, &browser, is_post).await?;
     if path == "login" {
         return session::log_in(&console, &browser, &query, is_post.then_some(body)).await;
     }
@@ -136,11 +128,7 @@ async fn admit(
         .as_ref()
         .filter(|_| is_post && path == "logout")
     {
-        let given = read_form(body, LOGOUT_BYTES_MAX).await?;
-        if !token.has_form_token(given.text("token")) {
-            return Err(Problem::forbidden(FOREIGN_FORM));
-        }
-        return session::log_out(&console, &browser, token).await;
+        return log_out(&console, &browser, token, body).await;
     }
     let login = match &browser.token {
         Some(token) => security
@@ -150,13 +138,7 @@ async fn admit(
         None => None,
     };
     let Some((token, resumed)) = login else {
-        if is_post && path != "logout" {
-            return Err(Problem::forbidden(
-                "your session has ended, so nothing was changed. Go back and copy your input, then log in again",
-            ));
-        }
-        let back = Link::to(route.path).with_all(&query);
-        return Ok(redirect(&Link::to("login").with("next", back)));
+        return ask_for_login(route, &query, is_post && path != "logout");
     };
     if let Some(sealed) = resumed.renewed {
         *renewed = browser.sealed_cookies(&sealed);
@@ -191,15 +173,59 @@ async fn admit(
     let rendered = tokio::task::spawn_blocking(move || {
         let _permit = permit;
         let visit = Visit::new(console, user, route.path, query, form, form_token);
-        match route.answer(&visit) {
-            Reply::Page(page) => layout::framed(&visit, route.section, &page, browser.is_exposed),
-            Reply::Redirect(link) => redirect(&link),
-            Reply::Download { name, bytes } => download(&name, bytes),
-        }
+        render(&visit, route, browser.is_exposed)
     });
     rendered
         .await
         .map_err(|_| Problem::internal("the page has failed; the broker's log has the cause"))
+}
+
+/// Refuses a form of another site, and any request while the broker cannot check logins.
+async fn check_request(console: &Console, browser: &Browser, is_post: bool) -> Result<()> {
+    let security = &console.parts.security;
+    if is_post && !browser.is_same_origin {
+        return Err(Problem::forbidden(
+            "this form was not sent from the console; a proxy must pass the headers Host and Origin on",
+        ));
+    }
+    if browser.origin.listener.needs_lease() && !security.is_current().await {
+        return Err(Problem::unavailable(
+            "this broker is cut off from the metadata quorum, so it cannot check logins; try another broker",
+        ));
+    }
+    Ok(())
+}
+
+async fn log_out(
+    console: &Console,
+    browser: &Browser,
+    token: &SessionToken,
+    body: Body,
+) -> Result<Response> {
+    let given = read_form(body, LOGOUT_BYTES_MAX).await?;
+    if !token.has_form_token(given.text("token")) {
+        return Err(Problem::forbidden(FOREIGN_FORM));
+    }
+    session::log_out(console, browser, token).await
+}
+
+/// A redirect would lose the input of a form, so a change gets an error.
+fn ask_for_login(route: &Route, query: &Input, is_change: bool) -> Result<Response> {
+    if is_change {
+        return Err(Problem::forbidden(
+            "your session has ended, so nothing was changed. Go back and copy your input, then log in again",
+        ));
+    }
+    let back = Link::to(route.path).with_all(query);
+    Ok(redirect(&Link::to("login").with("next", back)))
+}
+
+fn render(visit: &Visit, route: &Route, is_exposed: bool) -> Response {
+    match route.answer(visit) {
+        Reply::Page(page) => layout::framed(visit, route.section, &page, is_exposed),
+        Reply::Redirect(link) => redirect(&link),
+        Reply::Download { name, bytes } => download(&name, bytes),
+    }
 }
 
 pub(crate) async fn read_form(body: Body, bytes_max: usize) -> Result<Input> {

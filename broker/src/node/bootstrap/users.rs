@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use anyhow::{Result, anyhow};
+use anyhow::{Result, anyhow, bail};
 use broker_auth::is_password;
 use broker_management::definition;
 use machine::metadata::command::Command;
@@ -29,14 +29,17 @@ impl Bootstrap {
         let definitions: Value = serde_json::from_str(definitions)?;
         let user = definitions.pointer("/users/0").unwrap_or(&Value::Null);
         let (name, password) = login_of(user);
-        if self.is_left_undone(is_marked).await {
+        if self.is_needed_at_own_turn(is_marked).await {
             if is_unfinished(&self.metadata.image(), name) {
                 self.import_whole(&definitions).await?;
             }
             self.mark().await;
         }
-        let is_safe = |image: &Image| password == GUEST || !has_password(image, name, GUEST);
-        if !is_safe(&self.metadata.image()) && self.is_left_undone(is_safe).await {
+        let has_nothing_to_replace =
+            |image: &Image| password == GUEST || !has_password(image, name, GUEST);
+        if !has_nothing_to_replace(&self.metadata.image())
+            && self.is_needed_at_own_turn(has_nothing_to_replace).await
+        {
             self.import_users([user]).await?;
             tracing::info!(
                 user = name,
@@ -64,7 +67,7 @@ impl Bootstrap {
         let users = definitions.get("users").and_then(Value::as_array);
         let users = users.map(Vec::as_slice).unwrap_or_default();
         let are_current = |image: &Image| users.iter().all(|user| is_current(image, user));
-        if self.is_left_undone(are_current).await {
+        if self.is_needed_at_own_turn(are_current).await {
             let image = self.metadata.image();
             let outdated = Vec::from_iter(users.iter().filter(|user| !is_current(&image, user)));
             self.import_users(outdated).await?;
@@ -72,11 +75,38 @@ impl Bootstrap {
         Ok(())
     }
 
-    /// True if no other broker has made the change by this broker's turn.
-    async fn is_left_undone(&self, is_done: impl Fn(&Image) -> bool) -> bool {
+    /// A stored password always logs in, so a broker that must take only tokens does not start beside one.
+    pub(super) async fn check_no_passwords(&self) -> Result<()> {
+        self.catch_up().await;
+        let image = self.metadata.image();
+        let mut users = image.users.values();
+        if let Some(user) = users.find(|user| has_rights_by_password(&image, user)) {
+            bail!(
+                "auth_backends cannot be obeyed: the stored user {} logs in by password; start with the backend internal too, delete that user with rabbitmqctl delete_user, then remove that backend",
+                user.name
+            );
+        }
+        Ok(())
+    }
+
+    pub(super) async fn create_vhost(&self, name: &str) -> Result<()> {
+        let exists = |image: &Image| image.vhosts.contains_key(name);
+        if self.is_needed_at_own_turn(exists).await {
+            self.import_whole(&json!({ "vhosts": [{ "name": name }] }))
+                .await?;
+        }
+        Ok(())
+    }
+
+    async fn catch_up(&self) {
         while self.metadata.catch_up().await.is_err() {
             sleep(RETRY_INTERVAL).await;
         }
+    }
+
+    /// True if no other broker has made the change by this broker's turn.
+    async fn is_needed_at_own_turn(&self, is_done: impl Fn(&Image) -> bool) -> bool {
+        self.catch_up().await;
         let voters = self.config.voters.iter();
         let earlier = voters.filter(|voter| voter.id < self.config.node_id);
         let mut images = self.metadata.watch();
@@ -112,7 +142,9 @@ impl Bootstrap {
     async fn import_whole(&self, definitions: &Value) -> Result<()> {
         let document = definition::Document::read(definitions.to_string().as_bytes())?;
         let imported = definition::load_whole(self.api.clone(), document).await;
-        imported.map_err(|why| anyhow!("cannot create the users of the variables: {why}"))
+        imported.map_err(|why| {
+            anyhow!("cannot create the users or the virtual host of the variables: {why}")
+        })
     }
 }
 
@@ -135,6 +167,16 @@ fn has_password(image: &Image, name: &str, password: &str) -> bool {
             password.as_bytes(),
         )
     })
+}
+
+/// Kafka's users have neither tags nor permissions, and `auth_backends` does not concern them.
+fn has_rights_by_password(image: &Image, user: &User) -> bool {
+    let credentials = image.security.credentials.get(&*user.name);
+    let has_scram = credentials.is_some_and(|own| !own.is_derived && !own.scram.is_empty());
+    let mut vhosts = image.vhosts.values();
+    let has_rights =
+        !user.tags.is_empty() || vhosts.any(|of| of.permissions.contains_key(&*user.name));
+    has_rights && (has_scram || !user.password_hash.is_empty())
 }
 
 /// Whether the password of the definition works for `PLAIN` and for SCRAM.

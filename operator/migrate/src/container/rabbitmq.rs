@@ -68,22 +68,26 @@ pub(super) fn read(
     let is_guest_local = keys
         .get("loopback_users.guest")
         .is_some_and(|value| value == "true");
-    let has_password = keys
-        .get("default_pass")
-        .is_some_and(|password| password != "guest");
+    let has_password = !has_definitions
+        && keys
+            .get("default_pass")
+            .is_some_and(|password| password != "guest");
     let is_guest = has_definitions || keys.get("default_user").is_none_or(|name| name == "guest");
     if is_guest && !is_guest_local && !has_only_tokens && (has_password || !is_kafka_protected) {
         reading.set_default("millrace.amqp.guest.remote", "true");
     }
     if has_definitions {
-        for key in ["default_user", "default_pass", "default_vhost"]
-            .into_iter()
-            .filter(|key| keys.contains_key(*key))
-        {
-            reading.ignore(key, "as in RabbitMQ, the definitions take the place of the default user and virtual host");
+        let vhost = Some("default_vhost").filter(|key| keys.contains_key(*key));
+        for key in rabbitmq_conf::default_user_keys(&keys).chain(vhost) {
+            reading.ignore(key, rabbitmq_conf::REPLACED_BY_DEFINITIONS);
         }
     } else if has_only_tokens {
-        reading.note("auth_backends lists only oauth2, so there is no default user");
+        reading.note(oauth::NO_DEFAULT_USER);
+        for key in rabbitmq_conf::default_user_keys(&keys) {
+            reading.ignore(key, oauth::NO_DEFAULT_USER);
+        }
+        reading.container.has_only_tokens = true;
+        reading.container.vhost = keys.get("default_vhost").cloned();
     } else if is_kafka_protected && !is_guest && !has_password {
         reading.refuse("default_user", "its password guest would also open Kafka, which is protected; set RABBITMQ_DEFAULT_PASS");
     } else if !keys.is_empty() || !is_kafka_protected {

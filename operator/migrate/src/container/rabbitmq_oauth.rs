@@ -3,6 +3,10 @@
 use super::Reading;
 use crate::rabbitmq_conf::{Keys, oauth};
 
+const JWKS_URL: &str = "sasl.oauthbearer.jwks.endpoint.url";
+const NAME_CLAIM: &str = "sasl.oauthbearer.sub.claim.name";
+/// Of Kafka and of RabbitMQ.
+const NAME_CLAIM_DEFAULT: &str = "sub";
 const SECRET_FILE: &str = "millrace.console.oidc.client.secret.file";
 
 /// Returns whether tokens log in.
@@ -23,16 +27,16 @@ pub(super) fn read(reading: &mut Reading<'_>, keys: &Keys) -> bool {
     if provider.username_claim.is_some() {
         reading.note(oauth::SHARED_NAMES);
     }
+    if kafka_has_default_claim(reading) {
+        reading.set_default(NAME_CLAIM, NAME_CLAIM_DEFAULT);
+    }
     let prefix = Some(provider.scope_prefix.as_str()).filter(|prefix| !prefix.is_empty());
     let (claims, scopes) = (
         provider.scope_claims.join(","),
         console.map(|c| c.scopes.join(",")),
     );
     for (key, value) in [
-        (
-            "sasl.oauthbearer.jwks.endpoint.url",
-            Some(provider.jwks_url),
-        ),
+        (JWKS_URL, Some(provider.jwks_url)),
         ("sasl.oauthbearer.expected.issuer", provider.issuer),
         (
             "sasl.oauthbearer.allow.unverified.issuer",
@@ -43,7 +47,10 @@ pub(super) fn read(reading: &mut Reading<'_>, keys: &Keys) -> bool {
             "sasl.oauthbearer.allow.unverified.audience",
             provider.audience.is_none().then_some("true"),
         ),
-        ("sasl.oauthbearer.sub.claim.name", provider.username_claim),
+        (
+            NAME_CLAIM,
+            provider.username_claim.or(Some(NAME_CLAIM_DEFAULT)),
+        ),
         (
             "millrace.oauthbearer.jwks.truststore.location",
             provider.ca_file,
@@ -68,4 +75,11 @@ pub(super) fn read(reading: &mut Reading<'_>, keys: &Keys) -> bool {
         }
     }
     true
+}
+
+/// Whether Kafka's settings take tokens, on all listeners or on one, and name no claim for the user.
+fn kafka_has_default_claim(reading: &Reading<'_>) -> bool {
+    let keys = reading.container.settings.keys();
+    let mut prefixes = keys.filter_map(|key| key.strip_suffix(JWKS_URL));
+    prefixes.any(|prefix| reading.get(&format!("{prefix}{NAME_CLAIM}")).is_none())
 }

@@ -344,6 +344,11 @@ fn no_default_password_opens_a_broker_with_sasl() {
         "millrace.amqp.guest.remote=true",
     );
     check(
+        &format!("{sasl} RABBITMQ_DEFAULT_PASS=s3cret"),
+        &[jaas[0], (CONF, "load_definitions = /d.json")],
+        "millrace.amqp.guest.remote=",
+    );
+    check(
         "RABBITMQ_DEFAULT_USER=admin",
         &[],
         "millrace.amqp.guest.remote=",
@@ -363,7 +368,11 @@ fn the_keys_of_the_oauth_plugin_are_obeyed_or_refused() {
          sasl.oauthbearer.allow.unverified.issuer=true sasl.oauthbearer.allow.unverified.audience=
          millrace.oauthbearer.scope.prefix=mq. millrace.oauthbearer.scope.claims=roles,a.b millrace.amqp.guest.remote=",
     );
-    assert!(users(&only_tokens).is_empty());
+    assert!(users(&only_tokens).is_empty() && only_tokens.has_only_tokens);
+    let variables = "RABBITMQ_DEFAULT_USER=shop RABBITMQ_DEFAULT_VHOST=orders";
+    let with_vhost = check(variables, &[(CONF, &with_keys(""))], "");
+    assert_eq!(with_vhost.vhost.as_deref(), Some("orders"));
+    assert_eq!(ignored(&with_vhost), ["default_user"]);
     assert!(only_tokens.settings["listeners"].starts_with("PLAINTEXT://127.0.0.1:"));
     let more = "auth_backends.2 = internal\nauth_oauth2.issuer = https://id\nauth_oauth2.scope_prefix = ''\n\
                 management.oauth_enabled = true\nmanagement.oauth_client_id = ui\nmanagement.oauth_scopes = openid profile";
@@ -388,6 +397,18 @@ fn the_keys_of_the_oauth_plugin_are_obeyed_or_refused() {
     );
     let other = "KAFKA_SASL_OAUTHBEARER_EXPECTED_AUDIENCE=kafka";
     refused(other, &[(CONF, &with_keys(""))], "auth_oauth2");
+    let shared = "KAFKA_SASL_OAUTHBEARER_JWKS_ENDPOINT_URL=https://id/keys";
+    let renamed = format!("{shared} KAFKA_SASL_OAUTHBEARER_SUB_CLAIM_NAME=azp");
+    let by_azp = with_keys("auth_oauth2.preferred_username_claims.1 = azp");
+    refused(shared, &[(CONF, &by_azp)], "auth_oauth2");
+    refused(&renamed, &[(CONF, &with_keys(""))], "auth_oauth2");
+    for variables in ["", renamed.as_str()] {
+        check(
+            variables,
+            &[(CONF, &by_azp)],
+            "sasl.oauthbearer.sub.claim.name=azp",
+        );
+    }
     for (line, name) in [
         (
             "auth_oauth2.algorithms.1 = RS256",

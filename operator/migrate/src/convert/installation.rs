@@ -21,7 +21,8 @@ const VOLUME_BYTES_MIN: i64 = 300 << 20;
 pub(super) struct Installation {
     pub(super) origin: Origin,
     pub(super) envelope: Envelope,
-    pub(super) is_kafka: bool,
+    pub(super) has_kafka: bool,
+    pub(super) has_rabbitmq: bool,
     pub(super) replicas: i64,
     pub(super) volume_bytes: i64,
     /// Without the replicas, the volume's size and `keepPlainListeners`.
@@ -39,27 +40,13 @@ pub(super) fn add(all: &mut Collected<'_>, new: Installation) {
     let Some(first) = known.find(|known| known.envelope.cluster == new.envelope.cluster) else {
         return all.installations.push(new);
     };
-    let is_open = |one: &Installation| {
-        stated::items(&one.spec["listeners"]["external"])
-            .any(|listener| listener["access"] == "InsecurePlaintext")
-    };
-    let is_secured = |one: &Installation| one.spec.get("security").is_some();
-    // An absent key has a meaning too, so one side's key would change the other side's topics or rights.
-    let differs = first.is_kafka == new.is_kafka
-        && [
-            "config",
-            "defaults",
-            "listeners",
-            "networkPolicy",
-            "security",
-        ]
-        .iter()
-        .any(|field| first.spec[*field] != new.spec[*field]);
-    let opens = (is_open(first) && is_secured(&new)) || (is_open(&new) && is_secured(first));
-    let amqp_differs = !first.is_kafka && !new.is_kafka && first.plain_amqp != new.plain_amqp;
-    if differs || amqp_differs || (opens && first.is_kafka != new.is_kafka) {
+    if !can_merge(first, &new) {
+        let advice = match is_open(first) != is_open(&new) {
+            true => ", or give the Kafka logins and ACLs",
+            false => "",
+        };
         let reason = format!(
-            "{} has other settings for data or access; convert them into two clusters",
+            "{} has other settings for data or access; convert them into two clusters{advice}",
             first.origin
         );
         return all.problems.push(new.origin.problem("", reason));
@@ -71,7 +58,8 @@ pub(super) fn add(all: &mut Collected<'_>, new: Installation) {
         );
         all.remarks.push(new.origin.left_out("", reason));
     }
-    first.is_kafka |= new.is_kafka;
+    first.has_kafka |= new.has_kafka;
+    first.has_rabbitmq |= new.has_rabbitmq;
     first.has_only_tokens |= new.has_only_tokens;
     first.plain_amqp = first.plain_amqp.take().or(new.plain_amqp);
     first.replicas = first.replicas.max(new.replicas);
@@ -95,6 +83,39 @@ pub(super) fn add(all: &mut Collected<'_>, new: Installation) {
             false => all.remarks.push(new.origin.left_out("", reason)),
         }
     }
+}
+
+/// False if one side's settings would change the other side's topics or rights. `first` may be merged already.
+fn can_merge(first: &Installation, new: &Installation) -> bool {
+    let are_rabbitmqs = first.has_rabbitmq && new.has_rabbitmq;
+    let are_alike = are_rabbitmqs || (first.has_kafka && new.has_kafka);
+    let are_mixed = (first.has_kafka && new.has_rabbitmq) || (first.has_rabbitmq && new.has_kafka);
+    // An absent key has a meaning too.
+    let differs = [
+        "config",
+        "defaults",
+        "listeners",
+        "networkPolicy",
+        "security",
+    ]
+    .iter()
+    .any(|field| first.spec[*field] != new.spec[*field]);
+    let conflicts = [
+        are_alike && differs,
+        are_rabbitmqs && first.plain_amqp != new.plain_amqp,
+        are_mixed && (is_open(first) || is_open(new)),
+    ];
+    !conflicts.contains(&true)
+}
+
+/// Whether a Kafka admits clients from outside without a login, or lets each user use every topic.
+fn is_open(one: &Installation) -> bool {
+    let allows_everyone = &one.spec["config"]["allow.everyone.if.no.acl.found"];
+    let is_true = |text: &str| text.trim().eq_ignore_ascii_case("true");
+    *allows_everyone == true
+        || allows_everyone.as_str().is_some_and(is_true)
+        || stated::items(&one.spec["listeners"]["external"])
+            .any(|listener| listener["access"] == "InsecurePlaintext")
 }
 
 pub(super) fn default_queue_type<'a>(all: &'a Collected<'_>, cluster: &Cluster) -> Option<&'a str> {

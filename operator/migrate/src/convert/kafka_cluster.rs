@@ -1,10 +1,8 @@
 //! Strimzi's `Kafka` with its `KafkaNodePool`s, as a `BrokerCluster`.
 
-use api::config::{Scope, catalogue};
 use operator::local::manifest::Problem;
 use serde_json::{Value, json};
 
-use super::super::protection::{UNKNOWN, looks_like_security_setting};
 use super::super::remark::Origin;
 use super::collected::{Collected, ObjectKey};
 use super::installation::{self, Installation, VOLUME_BYTES_DEFAULT};
@@ -12,45 +10,8 @@ use super::resource::Resource;
 use super::shape::Shape::{Flag, List, Mapping, Number, Text};
 use super::shape::{self, Shape};
 use super::stated::{Fields, copy, items};
-use super::{kafka_listeners, pod, strimzi};
+use super::{kafka_config, kafka_listeners, pod, strimzi};
 
-/// Kafka's keys that are fields here. Each has the default 1 in Kafka, and may have another here.
-const DEFAULTS: [(&str, &str); 3] = [
-    ("default.replication.factor", "replicationFactor"),
-    ("min.insync.replicas", "minInSync"),
-    ("num.partitions", "partitions"),
-];
-/// Strimzi drops the keys with these prefixes, except those of `ALLOWED`.
-const FORBIDDEN: [&str; 17] = [
-    "advertised.",
-    "authorizer.",
-    "broker.",
-    "controller.quorum.",
-    "host.name",
-    "inter.broker.listener.name",
-    "listener.",
-    "listeners",
-    "log.dir",
-    "node.id",
-    "password.",
-    "process.roles",
-    "sasl.",
-    "security.",
-    "ssl.",
-    "super.user",
-    "zookeeper.",
-];
-const ALLOWED: [&str; 4] = [
-    "sasl.server.max.receive.size",
-    "ssl.cipher.suites",
-    "ssl.enabled.protocols",
-    "ssl.protocol",
-];
-const REMOVED: [&str; 3] = [
-    "inter.broker.protocol.version",
-    "log.message.format.version",
-    "log.message.downconversion.enable",
-];
 const NEEDLESS: [&str; 11] = [
     "brokerRackInitImage",
     "image",
@@ -133,7 +94,8 @@ pub(super) fn kafka(all: &mut Collected<'_>, resource: &Resource) -> Result<(), 
     let mut new = Installation {
         origin: origin.clone(),
         envelope: metadata.into_envelope(all, Some(&name), None),
-        is_kafka: true,
+        has_kafka: true,
+        has_rabbitmq: false,
         replicas: 0,
         volume_bytes: 0,
         spec: json!({}),
@@ -147,7 +109,7 @@ pub(super) fn kafka(all: &mut Collected<'_>, resource: &Resource) -> Result<(), 
         value: kafka,
     };
     read_nodes(all, &mut new, &key, own)?;
-    read_config(all, &mut new, &kafka["config"])?;
+    kafka_config::read(all, &mut new, &kafka["config"])?;
     kafka_listeners::read(all, &mut new, &name, kafka)?;
     copy(
         &mut new.spec,
@@ -329,16 +291,16 @@ fn read_pods(all: &mut Collected<'_>, new: &mut Installation, of: Fields<'_>) {
         "topologySpreadConstraints",
         "volumes",
     ];
-    let own = pod::at(of, &pod_path, pod);
+    let own = of.at(&pod_path, pod);
     pod::read_pod(all, new, own);
     own.report_unconverted(all, &taken, &["imagePullSecrets"]);
     let container_path = format!("{path}.kafkaContainer");
-    let container = pod::at(of, &container_path, &template["kafkaContainer"]);
+    let container = of.at(&container_path, &template["kafkaContainer"]);
     pod::read_broker(all, new, container);
     let to = ["template", "pod", "containerSecurityContext"];
     copy_first(all, new, &to, &container.value["securityContext"], at);
     container.report_unconverted(all, &["env", "securityContext", "volumeMounts"], &[]);
-    pod::at(of, &path, template).report_unconverted(
+    of.at(&path, template).report_unconverted(
         all,
         &["kafkaContainer", "pod"],
         &["podDisruptionBudget"],
@@ -362,69 +324,4 @@ fn copy_first(
         );
         all.remarks.push(origin.left_out(field, reason));
     }
-}
-
-/// An invalid value fails the conversion, because the default could delete records that must stay.
-fn read_config(
-    all: &mut Collected<'_>,
-    new: &mut Installation,
-    config: &Value,
-) -> Result<(), Problem> {
-    for (_, field) in DEFAULTS {
-        new.spec["defaults"][field] = 1.into();
-    }
-    let stated = config.as_object().into_iter().flatten();
-    for (key, value) in stated.filter(|(_, value)| !value.is_null()) {
-        let (origin, field) = (&new.origin, format!("spec.kafka.config.{key}"));
-        let text = strimzi::text(value)
-            .ok_or_else(|| origin.problem(&field, "must be a string, number, boolean or list"))?;
-        let is_forbidden = FORBIDDEN.iter().any(|prefix| key.starts_with(prefix))
-            && !ALLOWED.contains(&key.as_str());
-        if is_forbidden || REMOVED.contains(&key.as_str()) {
-            all.remarks
-                .push(origin.note(&field, "it has no effect, under Strimzi or in Kafka 4"));
-            continue;
-        }
-        if catalogue(Scope::Broker).get(key).is_none() {
-            if looks_like_security_setting(key) {
-                return Err(origin.problem(&field, UNKNOWN));
-            }
-            all.remarks.push(origin.left_out(
-                &field,
-                "Millrace has no such broker config; check its spelling",
-            ));
-            continue;
-        }
-        if catalogue(Scope::Broker)
-            .get(key)
-            .is_some_and(|known| known.is_sensitive())
-        {
-            all.remarks
-                .push(origin.left_out(&field, "a manifest holds no secret; see spec.security"));
-            continue;
-        }
-        let ignored = catalogue(Scope::Broker).check_given(key, &text);
-        if ignored
-            .map_err(|refused| origin.problem(&field, refused.to_string()))?
-            .is_some()
-        {
-            all.remarks
-                .push(origin.note(&field, "this key of Kafka has no effect here"));
-        } else if let Some((_, ours)) = DEFAULTS.iter().find(|(theirs, _)| theirs == key) {
-            new.spec["defaults"][*ours] = json!(text.parse::<i64>().ok());
-        } else {
-            new.spec["config"][key] = if value.is_array() {
-                text.into()
-            } else {
-                value.clone()
-            };
-        }
-    }
-    let defaults = &mut new.spec["defaults"];
-    if defaults["minInSync"].as_i64() > defaults["replicationFactor"].as_i64() {
-        defaults["replicationFactor"] = defaults["minInSync"].clone();
-        let text = "a topic that states no replicas gets as many as min.insync.replicas";
-        all.remarks.push(new.origin.note("spec.kafka.config", text));
-    }
-    Ok(())
 }

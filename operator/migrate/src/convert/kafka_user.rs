@@ -60,6 +60,53 @@ pub(super) fn user(all: &mut Collected<'_>, resource: &Resource) -> Result<(), P
     if !kafka.is_null() && !has_same_access(all, resource, &name, &kafka["kafka"])? {
         return Ok(());
     }
+    let mut spec = read_login(all, resource, &name, &kafka)?;
+    let acls = items(&theirs["authorization"]["acls"]).enumerate();
+    let acls =
+        acls.map(|(index, rule)| acl(origin, &format!("spec.authorization.acls[{index}]"), rule));
+    let acls: Vec<Value> = acls.collect::<Result<_, _>>()?;
+    // With allow.everyone.if.no.acl.found, an ACL would close its resource to all other users.
+    let is_unchecked = !kafka.is_null() && kafka["kafka"]["authorization"].is_null();
+    if !acls.is_empty() && is_unchecked {
+        let text =
+            "its Kafka has no authorization, so these ACLs have no effect and are not copied";
+        all.remarks
+            .push(origin.note("spec.authorization.acls", text));
+    } else if !acls.is_empty() {
+        spec["acls"] = acls.into();
+    }
+    QUOTAS
+        .iter()
+        .for_each(|quota| copy(&mut spec, &["quotas", quota], &theirs["quotas"][*quota]));
+    report_unconverted(
+        all,
+        Fields {
+            origin,
+            path: "spec",
+            value: theirs,
+        },
+    );
+    let envelope = metadata.into_envelope(all, fields::stated(&cluster), None);
+    users::add(
+        all,
+        User {
+            origin: origin.clone(),
+            envelope,
+            name,
+            spec,
+        },
+    );
+    Ok(())
+}
+
+/// The spec of a `User` with the same kind of login. `kafka` is the spec of its cluster, or null.
+fn read_login(
+    all: &mut Collected<'_>,
+    resource: &Resource,
+    name: &str,
+    kafka: &Value,
+) -> Result<Value, Problem> {
+    let (origin, theirs) = (&resource.origin, &resource.value["spec"]);
     let mut spec = json!({});
     match theirs["authentication"]["type"].as_str() {
         Some("scram-sha-512") => {
@@ -85,54 +132,15 @@ pub(super) fn user(all: &mut Collected<'_>, resource: &Resource) -> Result<(), P
             ));
         }
     }
-    let acls = items(&theirs["authorization"]["acls"]).enumerate();
-    let acls =
-        acls.map(|(index, rule)| acl(origin, &format!("spec.authorization.acls[{index}]"), rule));
-    let acls: Vec<Value> = acls.collect::<Result<_, _>>()?;
-    // With allow.everyone.if.no.acl.found, an ACL would close its resource to all other users.
-    let is_unchecked = !kafka.is_null() && kafka["kafka"]["authorization"].is_null();
-    if !acls.is_empty() && is_unchecked {
-        let text =
-            "its Kafka has no authorization, so these ACLs have no effect and are not copied";
-        all.remarks
-            .push(origin.note("spec.authorization.acls", text));
-    } else if !acls.is_empty() {
-        spec["acls"] = acls.into();
-    }
-    QUOTAS
-        .iter()
-        .for_each(|quota| copy(&mut spec, &["quotas", quota], &theirs["quotas"][*quota]));
-    for (path, value, taken) in [
-        (
-            "spec",
-            theirs,
-            &["authentication", "authorization", "quotas"][..],
-        ),
-        (
-            "spec.authorization",
-            &theirs["authorization"],
-            &["acls", "type"],
-        ),
-        ("spec.quotas", &theirs["quotas"], &QUOTAS),
-    ] {
-        Fields {
-            origin,
-            path,
-            value,
-        }
-        .report_unconverted(all, taken, &[]);
-    }
-    let envelope = metadata.into_envelope(all, fields::stated(&cluster), None);
-    users::add(
-        all,
-        User {
-            origin: origin.clone(),
-            envelope,
-            name,
-            spec,
-        },
-    );
-    Ok(())
+    Ok(spec)
+}
+
+fn report_unconverted(all: &mut Collected<'_>, spec: Fields<'_>) {
+    spec.report_unconverted(all, &["authentication", "authorization", "quotas"], &[]);
+    let authorization = spec.at("spec.authorization", &spec.value["authorization"]);
+    authorization.report_unconverted(all, &["acls", "type"], &[]);
+    let quotas = spec.at("spec.quotas", &spec.value["quotas"]);
+    quotas.report_unconverted(all, &QUOTAS, &[]);
 }
 
 /// False if the user could not log in to its Kafka, and would here.

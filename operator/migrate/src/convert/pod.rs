@@ -12,6 +12,8 @@ use super::stated::{Fields, copy, items};
 
 /// Variables with these prefixes configure the other product.
 const FOREIGN_VARIABLES: [&str; 3] = ["KAFKA_", "RABBITMQ_", "STRIMZI_"];
+/// A variable with one of these words binds an address, or names a file that may ask for protection.
+const GUARDING_WORDS: [&str; 4] = ["CONF_ENV_FILE", "CONFIG_FILE", "DEFINITIONS", "IP_ADDRESS"];
 const SIDECAR: [&str; 8] = [
     "args",
     "command",
@@ -28,7 +30,7 @@ const SIDECAR_NEEDLESS: [&str; 2] = ["imagePullPolicy", "securityContext"];
 /// Takes `volumes` and `topologySpreadConstraints` of a PodSpec.
 pub(super) fn read_pod(all: &mut Collected<'_>, new: &mut Installation, pod: Fields<'_>) {
     for (path, volume) in entries(pod, "volumes") {
-        add(all, new, ("volumes", "name"), at(pod, &path, volume));
+        add(all, new, ("volumes", "name"), pod.at(&path, volume));
     }
     let list = "topologySpreadConstraints";
     for (path, constraint) in entries(pod, list) {
@@ -36,7 +38,7 @@ pub(super) fn read_pod(all: &mut Collected<'_>, new: &mut Installation, pod: Fie
         let own = filtered(constraint, |field| {
             !matches!(field, "labelSelector" | "matchLabelKeys")
         });
-        add(all, new, (list, "topologyKey"), at(pod, &path, &own));
+        add(all, new, (list, "topologyKey"), pod.at(&path, &own));
     }
 }
 
@@ -50,7 +52,12 @@ pub(super) fn read_broker(all: &mut Collected<'_>, new: &mut Installation, conta
             .iter()
             .any(|prefix| name.starts_with(prefix))
         {
-            add(all, new, ("env", "name"), at(container, &path, variable));
+            add(all, new, ("env", "name"), container.at(&path, variable));
+        } else if GUARDING_WORDS.iter().any(|word| name.contains(word)) {
+            let reason = format!(
+                "{name} is not read, and may ask for protection; state its settings as keys, and remove it"
+            );
+            all.problems.push(origin.problem(&path, reason));
         } else if looks_like_security_setting(name) || looks_like_security_setting(value) {
             all.problems
                 .push(origin.problem(&path, format!("{name}: {UNKNOWN}")));
@@ -61,7 +68,8 @@ pub(super) fn read_broker(all: &mut Collected<'_>, new: &mut Installation, conta
     }
     for (path, mount) in entries(container, "volumeMounts") {
         let place = mount["mountPath"].as_str().unwrap_or_default();
-        if place.starts_with("/etc/rabbitmq") && place.contains("conf") {
+        let below = place.trim_end_matches('/').strip_prefix("/etc/rabbitmq");
+        if below.is_some_and(|rest| rest.is_empty() || rest.contains("conf")) {
             let reason = "a mounted configuration is not read, and may ask for protection; move its keys to spec.rabbitmq.additionalConfig";
             all.problems.push(origin.problem(&path, reason));
         } else {
@@ -69,7 +77,7 @@ pub(super) fn read_broker(all: &mut Collected<'_>, new: &mut Installation, conta
                 all,
                 new,
                 ("volumeMounts", "mountPath"),
-                at(container, &path, mount),
+                container.at(&path, mount),
             );
         }
     }
@@ -83,7 +91,7 @@ pub(super) fn read_sidecar(all: &mut Collected<'_>, new: &mut Installation, cont
         all,
         new,
         ("sidecars", "name"),
-        at(container, container.path, &own),
+        container.at(container.path, &own),
     );
 }
 
@@ -91,14 +99,6 @@ pub(super) fn read_sidecar(all: &mut Collected<'_>, new: &mut Installation, cont
 pub(super) fn entries<'a>(of: Fields<'a>, list: &str) -> Vec<(String, &'a Value)> {
     let numbered = items(&of.value[list]).enumerate();
     Vec::from_iter(numbered.map(|(index, item)| (format!("{}.{list}[{index}]", of.path), item)))
-}
-
-pub(super) fn at<'a>(parent: Fields<'a>, path: &'a str, value: &'a Value) -> Fields<'a> {
-    Fields {
-        path,
-        value,
-        ..parent
-    }
 }
 
 fn filtered(object: &Value, is_kept: impl Fn(&str) -> bool) -> Value {

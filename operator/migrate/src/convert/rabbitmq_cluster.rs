@@ -5,13 +5,12 @@
 
 use std::path::Path;
 
-use api::config::{Scope, catalogue};
 use operator::local::manifest::Problem;
 use serde_json::{Value, json};
 
 use super::super::draft::Envelope;
 use super::super::protection::looks_like_security_setting;
-use super::super::rabbitmq_conf::{self, Keys, Meaning, below, is_bound};
+use super::super::rabbitmq_conf::{self, Keys, below};
 use super::super::remark::Origin;
 use super::collected::Collected;
 use super::installation::{self, Installation, VOLUME_BYTES_DEFAULT};
@@ -19,7 +18,7 @@ use super::resource::Resource;
 use super::shape::Shape::{Flag, List, Mapping, Number, Text};
 use super::shape::{self, Shape};
 use super::stated::{Fields, copy, items};
-use super::{pod, rabbitmq_logins};
+use super::{pod, rabbitmq_keys, rabbitmq_logins};
 
 /// The kind of the document that stands for a file `*.conf`.
 pub(super) const FILE_KIND: &str = "rabbitmq.conf";
@@ -62,7 +61,7 @@ pub(super) fn wrapped(path: &Path, text: &str) -> Option<String> {
 pub(super) fn file(all: &mut Collected<'_>, resource: &Resource) -> Result<(), Problem> {
     let origin = &resource.origin;
     let mut new = begin(origin, all.envelope(None, None, None));
-    let keys = read_conf(
+    let keys = rabbitmq_keys::read(
         all,
         &mut new,
         "",
@@ -89,12 +88,36 @@ pub(super) fn cluster(all: &mut Collected<'_>, resource: &Resource) -> Result<()
     shape::check(resource, &SHAPES)?;
     let name = metadata.name.clone();
     let mut new = begin(origin, metadata.into_envelope(all, Some(&name), None));
+    read_nodes(&mut new, spec)?;
+    read_tls(all, &mut new, &spec["tls"]);
+    let keys = read_settings(all, &mut new, &spec["rabbitmq"])?;
+    if !spec["secretBackend"].is_null() {
+        return Err(origin.problem(
+            "spec.secretBackend",
+            "passwords and certificates come from Secrets only; move them there, and remove it",
+        ));
+    }
+    read_service(all, &mut new, spec);
+    let own = Fields {
+        origin,
+        path: "spec",
+        value: spec,
+    };
+    read_override(all, &mut new, own.at("spec.override", &spec["override"]));
+    report_unconverted(all, own);
+    let secret = resource.key(all, &format!("{name}-default-user"));
+    rabbitmq_logins::add_default_user(all, &new, &keys, Some(secret));
+    end(all, new);
+    Ok(())
+}
+
+fn read_nodes(new: &mut Installation, spec: &Value) -> Result<(), Problem> {
     new.replicas = spec["replicas"].as_i64().unwrap_or(1);
     // A size of 0 asks for no volume at all.
     let size = Some(&spec["persistence"]["storage"])
         .filter(|size| !matches!(size.as_str(), Some("0" | "0Gi")) && **size != 0);
     let size = installation::bytes(
-        origin,
+        &new.origin,
         "spec.persistence.storage",
         size.unwrap_or(&Value::Null),
     )?;
@@ -111,24 +134,10 @@ pub(super) fn cluster(all: &mut Collected<'_>, resource: &Resource) -> Result<()
         &["template", "pod", "affinity", "nodeAffinity"],
         &spec["affinity"]["nodeAffinity"],
     );
-    read_tls(all, &mut new, &spec["tls"]);
-    let keys = read_settings(all, &mut new, &spec["rabbitmq"])?;
-    if !spec["secretBackend"].is_null() {
-        return Err(origin.problem(
-            "spec.secretBackend",
-            "passwords and certificates come from Secrets only; move them there, and remove it",
-        ));
-    }
-    read_service(all, &mut new, spec);
-    read_override(
-        all,
-        &mut new,
-        Fields {
-            origin,
-            path: "spec.override",
-            value: &spec["override"],
-        },
-    );
+    Ok(())
+}
+
+fn report_unconverted(all: &mut Collected<'_>, spec: Fields<'_>) {
     let taken = [
         "affinity",
         "override",
@@ -148,40 +157,21 @@ pub(super) fn cluster(all: &mut Collected<'_>, resource: &Resource) -> Result<()
         "skipPostDeploySteps",
         "terminationGracePeriodSeconds",
     ];
-    for (path, value, taken, needless) in [
-        ("spec", spec, &taken[..], &needless[..]),
-        (
-            "spec.affinity",
-            &spec["affinity"],
-            &["nodeAffinity"],
-            &["podAntiAffinity"],
-        ),
-        (
-            "spec.persistence",
-            &spec["persistence"],
-            &["storage", "storageClassName"],
-            &[],
-        ),
-        ("spec.service", &spec["service"], &["type"], &[]),
-    ] {
-        Fields {
-            origin,
-            path,
-            value,
-        }
-        .report_unconverted(all, taken, needless);
-    }
-    let secret = resource.key(all, &format!("{name}-default-user"));
-    rabbitmq_logins::add_default_user(all, &new, &keys, Some(secret));
-    end(all, new);
-    Ok(())
+    spec.report_unconverted(all, &taken, &needless);
+    let affinity = spec.at("spec.affinity", &spec.value["affinity"]);
+    affinity.report_unconverted(all, &["nodeAffinity"], &["podAntiAffinity"]);
+    let persistence = spec.at("spec.persistence", &spec.value["persistence"]);
+    persistence.report_unconverted(all, &["storage", "storageClassName"], &[]);
+    let service = spec.at("spec.service", &spec.value["service"]);
+    service.report_unconverted(all, &["type"], &[]);
 }
 
 fn begin(origin: &Origin, envelope: Envelope) -> Installation {
     Installation {
         origin: origin.clone(),
         envelope,
-        is_kafka: false,
+        has_kafka: false,
+        has_rabbitmq: true,
         replicas: 1,
         volume_bytes: VOLUME_BYTES_DEFAULT,
         spec: json!({ "listeners": { "management": { "port": 15_672 } }, "security": {} }),
@@ -226,10 +216,11 @@ fn read_service(all: &mut Collected<'_>, new: &mut Installation, spec: &Value) {
 fn read_override(all: &mut Collected<'_>, new: &mut Installation, of: Fields<'_>) {
     let (mut path, mut value) = (of.path.to_owned(), of.value);
     for taken in [&["statefulSet"][..], &["spec"], &["template"]] {
-        pod::at(of, &path, value).report_unconverted(all, taken, &[]);
+        of.at(&path, value).report_unconverted(all, taken, &[]);
         (path, value) = (format!("{path}.{}", taken[0]), &value[taken[0]]);
     }
-    pod::at(of, &path, value).report_unconverted(all, &["metadata", "spec"], &[]);
+    of.at(&path, value)
+        .report_unconverted(all, &["metadata", "spec"], &[]);
     for field in ["annotations", "labels"] {
         copy(
             &mut new.spec,
@@ -238,7 +229,7 @@ fn read_override(all: &mut Collected<'_>, new: &mut Installation, of: Fields<'_>
         );
     }
     let path = format!("{path}.spec");
-    let own = pod::at(of, &path, &value["spec"]);
+    let own = of.at(&path, &value["spec"]);
     for field in ["priorityClassName", "securityContext"] {
         copy(
             &mut new.spec,
@@ -248,7 +239,7 @@ fn read_override(all: &mut Collected<'_>, new: &mut Installation, of: Fields<'_>
     }
     pod::read_pod(all, new, own);
     for (path, value) in pod::entries(own, "containers") {
-        let container = pod::at(of, &path, value);
+        let container = of.at(&path, value);
         if value["name"] != "rabbitmq" {
             pod::read_sidecar(all, new, container);
             continue;
@@ -307,7 +298,7 @@ fn read_settings(
     rabbitmq: &Value,
 ) -> Result<Keys, Problem> {
     let origin = new.origin.clone();
-    let keys = read_conf(
+    let keys = rabbitmq_keys::read(
         all,
         new,
         ADDITIONAL,
@@ -342,100 +333,4 @@ fn read_settings(
         &["erlangInetConfig"],
     );
     Ok(keys)
-}
-
-/// No remark quotes a value, which may be a password.
-fn read_conf(
-    all: &mut Collected<'_>,
-    new: &mut Installation,
-    field: &str,
-    text: &str,
-) -> Result<Keys, Problem> {
-    let origin = new.origin.clone();
-    let keys = rabbitmq_conf::parse(text)
-        .map_err(|line| origin.problem(field, format!("line {line} is not key = value")))?;
-    if rabbitmq_conf::refuses_passwords(&keys) {
-        return Err(origin.problem(
-            field,
-            format!("auth_mechanisms: {}", rabbitmq_conf::NEEDS_PASSWORDS),
-        ));
-    }
-    for (key, value) in &keys {
-        let told = |why: &str| format!("{key}: {why}");
-        let meaning = match rabbitmq_conf::meaning(&keys, key, value) {
-            Meaning::Deployment => deployment(key, value),
-            Meaning::Setting(..) if key == "anonymous_login_pass" => {
-                Some(Meaning::Ignored("a manifest holds no password"))
-            }
-            other => Some(other),
-        };
-        match meaning {
-            Some(Meaning::Setting(ours, value)) => {
-                let checked = catalogue(Scope::Broker).check(ours, &value);
-                checked.map_err(|refused| origin.problem(field, told(&refused.to_string())))?;
-                new.spec["config"][ours] = value
-                    .parse::<i64>()
-                    .map_or_else(|_| value.clone().into(), Value::from);
-            }
-            Some(Meaning::Refused(why)) => all.problems.push(origin.problem(field, told(why))),
-            Some(Meaning::Ignored(why)) => all.remarks.push(origin.left_out(field, told(why))),
-            Some(Meaning::Deployment | Meaning::Provider) | None => {}
-        }
-    }
-    if keys
-        .get("listeners.tcp")
-        .is_some_and(|value| value == "none")
-    {
-        if !rabbitmq_conf::has_tls(&keys) && new.spec["security"]["certificate"].is_null() {
-            let reason =
-                "listeners.tcp: it closes the plain listener, and there is none with TLS; add one";
-            return Err(origin.problem(field, reason));
-        }
-        new.plain_amqp = None;
-    }
-    rabbitmq_logins::read_provider(all, new, field, &keys)?;
-    Ok(keys)
-}
-
-/// `None` for a key that the conversion carries over in another form.
-fn deployment(key: &str, value: &str) -> Option<Meaning> {
-    use Meaning::{Ignored, Refused};
-    let option = key
-        .strip_prefix("ssl_options.")
-        .or_else(|| key.strip_prefix("management.ssl."));
-    Some(match (key, option, value) {
-        (_, Some("fail_if_no_peer_cert"), "true") => Refused(
-            "a client may always log in with its password alone; give the users only certificates, and remove the key",
-        ),
-        (_, Some("crl_check"), _) if value != "false" => {
-            Refused("revocation lists are not checked; remove the key")
-        }
-        (_, Some(option), _)
-            if option.starts_with("versions.") || option.starts_with("ciphers.") =>
-        {
-            Refused(
-                "state it as ssl.enabled.protocols or ssl.cipher.suites in spec.config of the output, and remove the key",
-            )
-        }
-        (_, Some(_), _) => Ignored(
-            "the cluster's CA signs the certificate; name your own in spec.security.certificate",
-        ),
-        ("loopback_users.guest", ..) | ("loopback_users", ..) => {
-            Ignored("a secured cluster has no guest; write a User")
-        }
-        _ if key.contains("definitions") => Ignored("convert that file too, with another -f"),
-        ("listeners.tcp", ..) => return None,
-        _ if (key.starts_with("listeners.") && is_bound(value))
-            || (key.ends_with(".ip") && is_bound(&format!("{value}:0"))) =>
-        {
-            Refused(
-                "a pod's listeners are bound to all its addresses; remove the address, and restrict the clients with spec.networkPolicy",
-            )
-        }
-        _ if key.starts_with("default_") || key.starts_with("cluster_formation.") => return None,
-        (_, _, "5671" | "5672" | "15672") => return None,
-        _ => Ignored(
-            "the cluster has the usual ports; set others in spec.listeners or spec.security.ports",
-        ),
-    })
 }

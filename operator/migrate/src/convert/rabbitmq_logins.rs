@@ -19,7 +19,7 @@ pub(super) fn add_default_user(
 ) {
     let origin = &new.origin;
     if rabbitmq_conf::definitions(keys).is_some() || new.has_only_tokens {
-        return;
+        return without_default_user(all, new, keys);
     }
     let held = secret.as_ref().and_then(|key| all.secrets.get(key));
     let name = held
@@ -61,6 +61,31 @@ pub(super) fn add_default_user(
             spec,
         },
     );
+}
+
+/// Names the keys of the default user. Without definitions, RabbitMQ still creates the default virtual host.
+fn without_default_user(all: &mut Collected<'_>, new: &Installation, keys: &Keys) {
+    let has_definitions = rabbitmq_conf::definitions(keys).is_some();
+    let why = match has_definitions {
+        true => rabbitmq_conf::REPLACED_BY_DEFINITIONS,
+        false => oauth::NO_DEFAULT_USER,
+    };
+    for key in rabbitmq_conf::default_user_keys(keys) {
+        all.remarks
+            .push(new.origin.note("", format!("{key}: {why}")));
+    }
+    match keys.get("default_vhost") {
+        Some(_) if has_definitions => {
+            all.remarks
+                .push(new.origin.note("", format!("default_vhost: {why}")));
+        }
+        Some(name) => {
+            let cluster = new.envelope.cluster.clone();
+            all.plain_vhosts
+                .push((new.origin.clone(), cluster, name.clone()));
+        }
+        None => {}
+    }
 }
 
 /// `field` is the one that has the keys.

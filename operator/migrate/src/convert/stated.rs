@@ -21,7 +21,16 @@ pub(super) struct Fields<'a> {
     pub(super) value: &'a Value,
 }
 
-impl Fields<'_> {
+impl<'a> Fields<'a> {
+    /// Another object of the same document.
+    pub(super) fn at(self, path: &'a str, value: &'a Value) -> Self {
+        Self {
+            path,
+            value,
+            ..self
+        }
+    }
+
     /// Names each field that is not `taken`. Those in `needless` serve only the other product, and get one note together.
     /// A field that may ask for protection fails the conversion.
     pub(super) fn report_unconverted(

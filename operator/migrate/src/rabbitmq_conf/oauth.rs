@@ -9,6 +9,8 @@ pub(crate) const VERIFY_AUDIENCE: &str = "auth_oauth2.verify_aud";
 pub(crate) const CA_FILE: &str = "auth_oauth2.https.cacertfile";
 pub(crate) const CLIENT_SECRET: &str = "management.oauth_client_secret";
 pub(crate) const ONLY_TOKENS: &str = "the passwords of stored users cannot be turned off; add the backend internal, or remove those users";
+pub(crate) const NO_DEFAULT_USER: &str =
+    "auth_backends lists only oauth2, so there is no default user";
 pub(crate) const SHARED_NAMES: &str = "a token also has the rights of a stored user with its name; choose a claim that people cannot edit";
 
 /// The identity provider. Each field is as the file has it.

@@ -152,7 +152,7 @@ fn endpoints(layout: &Layout, ca: Option<String>) -> Endpoints {
     let (scheme, ports) = (layout.http_scheme(), layout.main_ports());
     let host = layout.reach.host();
     Endpoints {
-        kafka: layout.addresses(0).join(","),
+        kafka: layout.addresses("KAFKA").join(","),
         mechanism: mechanism.map(|mechanism| mechanism.name().to_owned()),
         kafka_by_certificate: layout.kafka_mtls_addresses(),
         amqp_host: host.clone(),

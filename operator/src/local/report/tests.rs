@@ -30,7 +30,9 @@ fn what_other_machines_reach_without_a_secret_is_a_warning() {
         ("127.0.0.2", None, 0),
         ("0.0.0.0", None, 2),
         ("0.0.0.0", Some(Plain::Kept), 1),
-        ("0.0.0.0", Some(Plain::Amqp), 0),
+        ("0.0.0.0", Some(Plain::Amqp), 1),
+        ("127.0.0.2", Some(Plain::Amqp), 0),
+        ("0.0.0.0", Some(Plain::Closed), 0),
     ] {
         let layout = Layout {
             cluster_id: "c".to_owned(),

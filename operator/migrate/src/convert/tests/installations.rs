@@ -513,6 +513,22 @@ fn pods_keep_their_variables_volumes_sidecars_and_spread() {
             "volumeMounts",
             json!({ "name": "extra", "mountPath": "/etc/rabbitmq/conf.d/90.conf" }),
         ),
+        (
+            "volumeMounts",
+            json!({ "name": "extra", "mountPath": "/etc/rabbitmq/" }),
+        ),
+        (
+            "env",
+            json!({ "name": "RABBITMQ_CONFIG_FILES", "value": "/a" }),
+        ),
+        (
+            "env",
+            json!({ "name": "RABBITMQ_NODE_IP_ADDRESS", "value": "::1" }),
+        ),
+        (
+            "env",
+            json!({ "name": "RABBITMQ_LOAD_DEFINITIONS", "value": "yes" }),
+        ),
     ] {
         let text = refusal(&overridden(
             &json!({ "containers": [{ "name": "rabbitmq", list: [entry] }] }),
@@ -522,4 +538,33 @@ fn pods_keep_their_variables_volumes_sidecars_and_spread() {
             "{text}"
         );
     }
+}
+
+#[test]
+fn a_merge_gives_no_user_more_access() {
+    let scram = listener("internal", true, Some("scram-sha-512"));
+    let unchecked = kafka(json!({ "listeners": [scram] }));
+    let checked = kafka(json!({ "listeners": [scram], "authorization": { "type": "simple" } }));
+    assert!(refusal(&[unchecked, with_conf("")]).contains("give the Kafka logins and ACLs"));
+    assert_eq!(converted(&[checked.clone(), with_conf("")]).resources, 1);
+    let tls = json!({ "secretName": "tls", "disableNonTLSListeners": true });
+    let third = rabbitmq("RabbitmqCluster", json!({ "tls": tls }));
+    assert!(refusal(&[checked, with_conf(""), third]).contains("convert them into two clusters"));
+}
+
+#[test]
+fn the_keys_of_a_default_user_that_is_not_created_are_named() {
+    let keys = "default_user = shop\ndefault_pass = s3cret\ndefault_vhost = orders\n";
+    let tokens = "auth_backends.1 = oauth2\nauth_oauth2.resource_server_id = mq\n\
+                  auth_oauth2.jwks_uri = https://id/keys\nauth_oauth2.issuer = https://id";
+    let defined = converted(&[with_conf(&format!("{keys}load_definitions = /d.json"))]);
+    let (by_tokens, definitions) = with_definitions(&[with_conf(&format!("{keys}{tokens}"))]);
+    let named = |output: &Output| {
+        let text = format!("{output:?}");
+        assert!(!text.contains("s3cret"));
+        ["default_user:", "default_pass:", "default_vhost:"].map(|key| text.contains(key))
+    };
+    assert_eq!(named(&defined), [true, true, true]);
+    assert_eq!(named(&by_tokens), [true, true, false]);
+    assert_eq!(definitions["vhosts"], json!([{ "name": "orders" }]));
 }

@@ -32,9 +32,11 @@ pub(super) fn all(visit: &Visit) -> Vec<Notice> {
 }
 
 fn default_password(visit: &Visit) -> Vec<Notice> {
+    if !visit.access.is(Role::Administrator) {
+        return Vec::new();
+    }
     let user = visit.console.parts.security.user_with_default_password();
-    let shown = user.filter(|_| visit.access.is(Role::Administrator));
-    Vec::from_iter(shown.map(|user| {
+    Vec::from_iter(user.map(|user| {
         let text = format!(
             "The user {user} has the default password, and can log in from other machines. Change it with millrace amqpctl change_password."
         );

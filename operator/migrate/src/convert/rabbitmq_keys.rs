@@ -1,0 +1,106 @@
+//! The keys of a converted `rabbitmq.conf`, as `spec.config` and as the cluster's listeners.
+
+use api::config::{Scope, catalogue};
+use operator::local::manifest::Problem;
+use serde_json::Value;
+
+use super::super::rabbitmq_conf::{self, Keys, Meaning, is_bound};
+use super::collected::Collected;
+use super::installation::Installation;
+use super::rabbitmq_logins;
+
+/// No remark quotes a value, which may be a password.
+pub(super) fn read(
+    all: &mut Collected<'_>,
+    new: &mut Installation,
+    field: &str,
+    text: &str,
+) -> Result<Keys, Problem> {
+    let origin = new.origin.clone();
+    let keys = rabbitmq_conf::parse(text)
+        .map_err(|line| origin.problem(field, format!("line {line} is not key = value")))?;
+    if rabbitmq_conf::refuses_passwords(&keys) {
+        return Err(origin.problem(
+            field,
+            format!("auth_mechanisms: {}", rabbitmq_conf::NEEDS_PASSWORDS),
+        ));
+    }
+    for (key, value) in &keys {
+        let told = |why: &str| format!("{key}: {why}");
+        let meaning = match rabbitmq_conf::meaning(&keys, key, value) {
+            Meaning::Deployment => deployment(key, value),
+            Meaning::Setting(..) if key == "anonymous_login_pass" => {
+                Some(Meaning::Ignored("a manifest holds no password"))
+            }
+            other => Some(other),
+        };
+        match meaning {
+            Some(Meaning::Setting(ours, value)) => {
+                let checked = catalogue(Scope::Broker).check(ours, &value);
+                checked.map_err(|refused| origin.problem(field, told(&refused.to_string())))?;
+                new.spec["config"][ours] = value
+                    .parse::<i64>()
+                    .map_or_else(|_| value.clone().into(), Value::from);
+            }
+            Some(Meaning::Refused(why)) => all.problems.push(origin.problem(field, told(why))),
+            Some(Meaning::Ignored(why)) => all.remarks.push(origin.left_out(field, told(why))),
+            Some(Meaning::Deployment | Meaning::Provider) | None => {}
+        }
+    }
+    if keys
+        .get("listeners.tcp")
+        .is_some_and(|value| value == "none")
+    {
+        if !rabbitmq_conf::has_tls(&keys) && new.spec["security"]["certificate"].is_null() {
+            let reason =
+                "listeners.tcp: it closes the plain listener, and there is none with TLS; add one";
+            return Err(origin.problem(field, reason));
+        }
+        new.plain_amqp = None;
+    }
+    rabbitmq_logins::read_provider(all, new, field, &keys)?;
+    Ok(keys)
+}
+
+/// `None` for a key that the conversion carries over in another form.
+fn deployment(key: &str, value: &str) -> Option<Meaning> {
+    use Meaning::{Ignored, Refused};
+    let option = key
+        .strip_prefix("ssl_options.")
+        .or_else(|| key.strip_prefix("management.ssl."));
+    Some(match (key, option, value) {
+        (_, Some("fail_if_no_peer_cert"), "true") => Refused(
+            "a client may always log in with its password alone; give the users only certificates, and remove the key",
+        ),
+        (_, Some("crl_check"), _) if value != "false" => {
+            Refused("revocation lists are not checked; remove the key")
+        }
+        (_, Some(option), _)
+            if option.starts_with("versions.") || option.starts_with("ciphers.") =>
+        {
+            Refused(
+                "state it as ssl.enabled.protocols or ssl.cipher.suites in spec.config of the output, and remove the key",
+            )
+        }
+        (_, Some(_), _) => Ignored(
+            "the cluster's CA signs the certificate; name your own in spec.security.certificate",
+        ),
+        ("loopback_users.guest", ..) | ("loopback_users", ..) => {
+            Ignored("a secured cluster has no guest; write a User")
+        }
+        _ if key.contains("definitions") => Ignored("convert that file too, with another -f"),
+        ("listeners.tcp", ..) => return None,
+        _ if (key.starts_with("listeners.") && is_bound(value))
+            || (key.ends_with(".ip") && is_bound(&format!("{value}:0"))) =>
+        {
+            Refused(
+                "a pod's listeners are bound to all its addresses; remove the address, and restrict the clients with spec.networkPolicy",
+            )
+        }
+        _ if key.starts_with("default_") || key.starts_with("cluster_formation.") => return None,
+        (_, _, "5671" | "5672" | "15672") => return None,
+        _ => Ignored(
+            "the cluster has the usual ports; set others in spec.listeners or spec.security.ports",
+        ),
+    })
+}
