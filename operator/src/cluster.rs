@@ -45,6 +45,7 @@ mod pod_check;
 mod pod_template;
 mod pods;
 mod probe;
+pub(crate) mod proxy;
 mod quorum;
 mod rebalance;
 mod rebuild;

@@ -80,8 +80,13 @@ pub(crate) fn is_refusal(error: &client::Error) -> bool {
 
 /// The API has no error code for a feature level that is too low.
 pub(crate) fn needs_level(error: &client::Error) -> bool {
-    // The second is the answer of brokers that do not know zone rules.
-    let signs = ["level 9", "Unknown topic config name: millrace.placement."];
+    let signs = [
+        "level 9",
+        "feature level ",
+        "the command needs level ",
+        // The answer of brokers that do not know zone rules.
+        "Unknown topic config name: millrace.placement.",
+    ];
     is_refusal(error) && signs.iter().any(|sign| error.to_string().contains(sign))
 }
 
@@ -112,4 +117,29 @@ fn differences(have: &api::admin::Arguments, want: &api::admin::Arguments) -> Ve
             )
         })
         .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use api::admin::ErrorBody;
+
+    use super::*;
+
+    #[test]
+    fn a_refusal_for_any_feature_level_has_its_own_reason() {
+        for (message, reason) in [
+            ("this needs feature level 9", NEEDS_LEVEL),
+            ("a group can name it from feature level 10 on", NEEDS_LEVEL),
+            ("the command needs level 10", NEEDS_LEVEL),
+            ("the queue is exclusive", "Refused"),
+        ] {
+            let body = ErrorBody {
+                code: ErrorCode::Conflict,
+                message: message.to_owned(),
+                field: None,
+            };
+            let error = client::Error::Refused { status: 409, body };
+            assert_eq!(Refusal::by_brokers("type", error).unwrap().reason, reason);
+        }
+    }
 }

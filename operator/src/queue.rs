@@ -16,7 +16,7 @@ use crate::declared::{
 use crate::desk::Note;
 use crate::error::{Doing, Error, found};
 use crate::plan::Facts;
-use crate::plan::queue::{alteration, declaration, effective};
+use crate::plan::queue::{alteration, declaration, effective, type_advice};
 use crate::tenancy::quota::Demand;
 use crate::tenancy::{Effect, Footprint, Name, Use, revocation};
 
@@ -166,6 +166,7 @@ impl Declared for Queue {
         if queue.converting {
             message.push_str(", which is becoming a quorum queue");
         }
+        message.push_str(type_advice(&self.spec, queue));
         if let Some(cause) = &queue.conversion_failure {
             message.push_str("; the last attempt has failed: ");
             message.push_str(cause);

@@ -428,5 +428,6 @@ class LocalMode(Case):
             channel = self.channel()
             channel.queue_declare("q", durable=True, arguments={"x-queue-type": "classic"})
             self.assertEqual([int(channel.basic_get("q", auto_ack=True)[2]) for _ in range(20)], list(range(20)))
-        with self.assertRaisesRegex(RuntimeError, "declared otherwise.*type"), self.running(type="Classic"):
-            pass
+        with self.running(type="Classic") as local:
+            self.assertIn("set spec.type: Quorum", local.log.read_text())
+            self.assertIn("Queue 'q' owns this queue", self.millrace("queue", "convert", "q", MILLRACE_ADMIN=f"127.0.0.1:{9644 + PORT_OFFSET}")[1])

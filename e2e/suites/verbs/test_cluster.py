@@ -37,6 +37,17 @@ def test_brokers_and_features_are_shown(cluster):
     assert "upgrade them first" in cluster.fails("cluster", "level", "--raise", level + 1, "--dry-run")
 
 
+def test_an_advertised_address_that_no_broker_obeys_gets_a_warning(cluster):
+    def warnings(entry):
+        notes = cluster.run("cluster", "config", "set", f"millrace.advertised.addresses={entry}://localhost:1", "--dry-run").stderr
+        return "".join(line for line in notes.splitlines() if line.startswith("warning"))
+
+    assert warnings("1/kafka") == ""
+    assert warnings("1/NOPE").endswith("choose from KAFKA")
+    assert warnings("1/AMQP").endswith("choose from KAFKA")
+    assert warnings("7/KAFKA").endswith("there is no broker 7; choose from 0, 1, 2")
+
+
 def test_a_config_is_set_for_all_brokers_and_for_one(cluster):
     config, key, admin = ("cluster", "config"), "log.cleaner.backoff.ms", admin_of(cluster)
 

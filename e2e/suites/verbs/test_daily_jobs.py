@@ -302,6 +302,8 @@ def test_chosen_dead_letters_of_a_queue(cluster, name, kind):
     assert all("topic" in one for one in cluster.json("dlq", "list"))
     ids = {row["BODY"]: row["LETTER"] for row in cluster.table("dlq", "list", dead)}
 
+    assert cluster.json("dlq", "show", dead, ids["d"])["body"] == {"text": "d"}
+    assert "no open dead letter" in cluster.fails("dlq", "show", dead, "0" * 16)
     assert cluster.json("dlq", "drop", dead, "--letter", ids["b"], "--dry-run")["selected"] == 1
     for words, chosen, left in [(["replay"], "c", "abbdef"), (["drop"], "fb", "abde"), (["replay", "--to", elsewhere], "e", "abd"), (["drop"], "c", "abd")]:
         cluster.run("dlq", *words, dead, "--letter", ",".join(ids[body] for body in chosen))

@@ -256,6 +256,8 @@ def test_rebalance_ends_with_the_preferred_leaders(cluster, name):
 
 def test_a_classic_queue_is_converted_with_its_messages(cluster, name):
     declare(cluster, name, "a", kind="classic")
+    assert "cannot become classic again" in cluster.run("queue", "convert", name, "--dry-run").stdout
+    assert "not confirmed" in cluster.terminal("queue", "convert", name, answer="n")[1]
     assert cluster.json("queue", "convert", name, "--cancel")["kind"] == "classic"
     assert cluster.run("queue", "convert", name).stdout == f"queue {name} is a quorum queue\n"
     converted = cluster.json("queue", "convert", name, "--no-wait")

@@ -16,6 +16,22 @@ pub(crate) fn has_broker_variables() -> bool {
     container::has_broker_variables(&variables())
 }
 
+pub(crate) fn is_image() -> bool {
+    std::env::var_os("MILLRACE_IMAGE").is_some_and(|value| !value.is_empty())
+}
+
+/// The variables that are meant for a broker. Outside the image most with these prefixes are not, such as `KAFKA_HOME`.
+pub(crate) fn broker_variable_names() -> Vec<String> {
+    let prefixes: &[&str] = if is_image() {
+        &["KAFKA_", "RABBITMQ_"]
+    } else {
+        &["KAFKA_ADVERTISED_", "KAFKA_CFG_", "RABBITMQ_DEFAULT_"]
+    };
+    let mut names = Vec::from_iter(variables().into_keys());
+    names.retain(|name| prefixes.iter().any(|prefix| name.starts_with(*prefix)));
+    names
+}
+
 /// Logs each setting that is ignored.
 pub(crate) fn config(overrides: &[String]) -> Result<broker::Config> {
     let container = read(overrides)?;

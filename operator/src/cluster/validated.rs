@@ -164,6 +164,7 @@ pub(super) fn validate(
 pub(crate) fn check_access(spec: &BrokerClusterSpec) -> Result<(), Refusal> {
     listeners::check(spec)?;
     external::check(spec)?;
+    super::proxy::check(spec)?;
     security_config::check(spec)
 }
 

@@ -246,7 +246,8 @@ impl<W: Write> Run<'_, W> {
             queue::alter::run(self.admin, spec, &mut queue, &[]).await
         };
         let altered = retry(alter).await?;
-        altered_row(place(&observed), &altered.changes, altered.refusals)
+        let state = place(&observed) + plan::queue::type_advice(spec, &observed);
+        altered_row(state, &altered.changes, altered.refusals)
     }
 
     /// First all exchanges, then their bindings: one may be bound to another that comes later.

@@ -6,6 +6,7 @@ use crds::broker_cluster::BrokerClusterSpec;
 
 use super::reach::Reach;
 use super::security::{Plain, Settings};
+use crate::cluster::proxy;
 
 #[cfg(test)]
 mod tests;
@@ -297,6 +298,27 @@ impl Layout {
             && spec.is_none_or(|spec| !spec.config.contains_key(USERS_FILE))
     }
 
+    /// Lines that replace the manifest's, which has the listeners' names on Kubernetes. A listener that is not served here is left out.
+    fn proxy_keys(&self, spec: &BrokerClusterSpec) -> String {
+        let (given, listeners) = (proxy::listener_names(spec), self.listeners());
+        if given.is_empty() {
+            return String::new();
+        }
+        let here = |name: &String| match name.as_str() {
+            "AMQPS" => "AMQP".to_owned(),
+            "KAFKA" | "AMQP" | "MANAGEMENT" | "REGISTRY" if self.plain() == Plain::Kept => {
+                format!("{name}_PLAIN")
+            }
+            other => other.trim_end_matches("_TLS").to_owned(),
+        };
+        let mut names = Vec::from_iter(given.iter().map(here));
+        names.retain(|name| listeners.iter().any(|own| own.name == name.as_str()));
+        if names.is_empty() {
+            return format!("{}=\n{}=\n", proxy::LISTENERS, proxy::SOURCES);
+        }
+        format!("{}={}\n", proxy::LISTENERS, names.join(","))
+    }
+
     /// The properties file of broker `i`.
     #[must_use]
     pub fn properties(&self, i: u16, spec: Option<&BrokerClusterSpec>) -> String {
@@ -351,6 +373,7 @@ impl Layout {
         for (key, value) in &config {
             text += &format!("{key}={value}\n");
         }
+        text += &spec.map(|spec| self.proxy_keys(spec)).unwrap_or_default();
         // The last of two equal keys wins, so no manifest weakens `--tls`.
         if let Some(security) = &self.security {
             text += &security.properties(self, i, &config);

@@ -67,7 +67,8 @@ pub fn alteration(
     let mut plan = Alteration::default();
     let mut wrong = Vec::new();
     let converts = (have.kind, want.kind) == (QueueKind::Classic, QueueKind::Quorum);
-    wrong.extend(unlike("type", have.kind, want.kind).filter(|_| !converts));
+    let is_same_queue = converts || is_converted(spec, have);
+    wrong.extend(unlike("type", have.kind, want.kind).filter(|_| !is_same_queue));
     wrong.extend(unlike("durable", have.durable, want.durable));
     if have.exclusive {
         wrong.push("it is exclusive to a connection".to_owned());
@@ -133,6 +134,23 @@ pub fn alteration(
             .push(Refusal::needs_feature_level("arguments", &what));
     }
     plan
+}
+
+/// A converted queue still takes a client's declaration as a classic queue, and so it takes a resource's.
+fn is_converted(spec: &QueueSpec, have: &admin::Queue) -> bool {
+    matches!(spec.type_, QueueType::Classic)
+        && have.kind == QueueKind::Quorum
+        && have.arguments.contains_key(FORMER_TYPE)
+}
+
+/// The end of the message about a queue whose resource still has its former type. Empty for another queue.
+#[must_use]
+pub fn type_advice(spec: &QueueSpec, have: &admin::Queue) -> &'static str {
+    if is_converted(spec, have) {
+        "; it was converted and stays a quorum queue, so set spec.type: Quorum"
+    } else {
+        ""
+    }
 }
 
 /// The declared arguments with the overrides applied.

@@ -12,6 +12,7 @@ use machine::access::acl::{ANY_USER, Acl, Operation, Range, ResourceType, WILDCA
 use machine::access::{Action, Rights};
 use machine::metadata::image::{ConfigResource, ExchangeKind, Image};
 use machine::metadata::security::principal_of;
+use machine::metadata::user::Permission;
 
 use super::Api;
 use super::error::{Failure, Params};
@@ -25,14 +26,17 @@ pub(super) async fn show(
     State(api): State<Api>,
     Params(asked): Params<AccessQuery>,
 ) -> Result<Json<AccessReport>, Failure> {
+    let entries = api.parts.security.logins().users().await.entries();
+    let of_file = Vec::from_iter(entries.into_iter().map(|(name, _)| name));
     // A virtual host may have thousands of patterns to compile.
-    let report = tokio::task::spawn_blocking(move || report(&api, &asked)).await;
+    let report = tokio::task::spawn_blocking(move || report(&api, &asked, &of_file)).await;
     report
         .map_err(|error| Failure::new(ErrorCode::Internal, error.to_string()))?
         .map(Json)
 }
 
-fn report(api: &Api, asked: &AccessQuery) -> Result<AccessReport, Failure> {
+/// `of_file` are the users of the users file, and the built-in `guest`.
+fn report(api: &Api, asked: &AccessQuery, of_file: &[String]) -> Result<AccessReport, Failure> {
     let (image, operation) = (api.image(), stored_operation(asked.operation));
     if operation == Operation::All {
         return Err(Failure::invalid(
@@ -43,7 +47,9 @@ fn report(api: &Api, asked: &AccessQuery) -> Result<AccessReport, Failure> {
     let mut report = match asked.kind {
         AccessKind::Topic => by_acls(api, &image, ResourceType::Topic, &asked.name, operation),
         AccessKind::Group => by_acls(api, &image, ResourceType::Group, &asked.name, operation),
-        AccessKind::Queue | AccessKind::Exchange => by_permissions(api, &image, asked, operation)?,
+        AccessKind::Queue | AccessKind::Exchange => {
+            by_permissions(api, &image, asked, operation, of_file)?
+        }
     };
     report.notes.push(
         "a user with the tag administrator reaches every object through the admin API".to_owned(),
@@ -194,6 +200,7 @@ fn by_permissions(
     image: &Image,
     asked: &AccessQuery,
     operation: Operation,
+    of_file: &[String],
 ) -> Result<AccessReport, Failure> {
     let within = asked.vhost.as_deref().unwrap_or(DEFAULT_VHOST);
     let vhost = find_vhost(image, within)?;
@@ -214,17 +221,14 @@ fn by_permissions(
         && exchange
             .and_then(|name| vhost.exchanges.get(name))
             .is_some_and(|exchange| exchange.kind == ExchangeKind::Topic);
-    let rights = vhost.permissions.iter().filter_map(|(user, permission)| {
-        let pattern = match action {
-            Action::Configure => &permission.configure,
-            Action::Write => &permission.write,
-            Action::Read => &permission.read,
-        };
+    // A stored user hides the user of the file that has its name.
+    let trusted = (of_file.iter().map(String::as_str))
+        .filter(|user| !image.users.contains_key(*user) && !vhost.permissions.contains_key(*user));
+    let users = vhost.permissions.keys().map(|user| &**user).chain(trusted);
+    let rights = users.filter_map(|user| {
         let granted = vhost.granted(user);
-        let mut right = allowed(
-            &principal_of(user),
-            &format!("the permission to {action} {pattern}"),
-        );
+        let reason = reason_of(granted.permission.as_deref(), action);
+        let mut right = allowed(&principal_of(user), &reason);
         if let Some(topics) = granted.topics.get(name).filter(|_| checks_keys) {
             let keys = if action == Action::Write {
                 &topics.write
@@ -235,14 +239,11 @@ fn by_permissions(
                 "only with routing keys that match the topic permission {keys}"
             ));
         }
-        Rights::new(user, within, &granted, false)
+        Rights::new(user, within, &granted, granted.permission.is_none())
             .allow(action, name)
             .then_some(right)
     });
-    let mut notes = vec![
-        "a user of the users file needs no permission, and the scopes of a token can grant one"
-            .to_owned(),
-    ];
+    let mut notes = vec!["the scopes of a token can grant a permission too".to_owned()];
     let scopes = api.parts.security.listeners().group_scopes().collect();
     let groups = by_scopes(&scopes, within, action, name, &mut notes);
     if checks_keys && !groups.is_empty() {
@@ -269,6 +270,18 @@ fn by_permissions(
         rights: groups.into_iter().chain(rights).collect(),
         notes,
     })
+}
+
+fn reason_of(permission: Option<&Permission>, action: Action) -> String {
+    let Some(permission) = permission else {
+        return "the built-in guest and the users of the users file need no permission".to_owned();
+    };
+    let pattern = match action {
+        Action::Configure => &permission.configure,
+        Action::Write => &permission.write,
+        Action::Read => &permission.read,
+    };
+    format!("the permission to {action} {pattern}")
 }
 
 /// The groups that one of their `scopes` allows the action. A scope with a claim gets a note, because each token fills it in.

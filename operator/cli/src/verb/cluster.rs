@@ -1,5 +1,6 @@
 //! `millrace cluster`: brokers, verdicts, drains, cordons, rebalances and the feature level.
 
+mod advertised;
 mod config;
 mod health;
 mod log_dirs;

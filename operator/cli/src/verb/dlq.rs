@@ -6,11 +6,11 @@ mod letters;
 mod stores;
 
 use anyhow::{Result, bail};
-use api::admin::{LetterAction, LetterPosition, LetterStore};
+use api::admin::{LetterAction, LetterStore};
 use api::client::Admin;
 use clap::Subcommand;
 
-use self::filter::{Filter, position};
+use self::filter::{Filter, position_or_id};
 pub(super) use self::job::Options as JobOptions;
 use super::Target;
 
@@ -47,9 +47,9 @@ enum Verb {
     Show {
         /// A dead-letter topic or queue
         name: String,
-        /// As in the column AT of the list [default: the first letter]
-        #[arg(value_parser = position)]
-        at: Option<LetterPosition>,
+        /// As in the column AT or LETTER of the list [default: the first letter]
+        #[arg(value_parser = position_or_id)]
+        at: Option<String>,
     },
     /// Send dead letters back to the group or the queue that failed
     Replay {
@@ -97,7 +97,9 @@ pub(crate) async fn run(args: Args) -> Result<()> {
             limit,
             filter,
         } => letters::list(&admin, format, &store(name).await?, filter.to_api(), *limit).await,
-        Verb::Show { name, at } => letters::one(&admin, format, &store(name).await?, *at).await,
+        Verb::Show { name, at } => {
+            letters::one(&admin, format, &store(name).await?, at.as_deref()).await
+        }
         Verb::Replay { job, to } => {
             let store = store(&job.name).await?;
             job.run(

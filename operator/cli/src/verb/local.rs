@@ -7,8 +7,10 @@ use anyhow::{Context as _, Result};
 use operator::local::reach::{Reach, parse_host};
 use operator::local::{self, Options, manifest};
 
+use crate::access::is_loopback;
 use crate::manifests::{Files, refused_by_brokers};
-use crate::runtime;
+use crate::output::note;
+use crate::{container, runtime};
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
@@ -42,6 +44,7 @@ pub(crate) struct Args {
 
 pub(crate) fn run(args: Args) -> Result<()> {
     crate::log::install("warn");
+    warn_of_mistakes(&args);
     let manifests = manifest::read(&args.files.sources())?;
     manifest::refuse(refused_by_brokers(&manifests)?)?;
     let options = Options {
@@ -59,4 +62,21 @@ pub(crate) fn run(args: Args) -> Result<()> {
         program: std::env::current_exe().context("cannot find this program's own file")?,
     };
     runtime::one_thread(async move { Ok(local::run(options, manifests, std::io::stdout()).await?) })
+}
+
+fn warn_of_mistakes(args: &Args) {
+    let ignored = container::broker_variable_names();
+    if !ignored.is_empty() {
+        note(&format!(
+            "warning: local mode ignores {}; give it manifests with -f, or run millrace broker",
+            ignored.join(", ")
+        ));
+    }
+    if let (None, Some(host)) = (args.bind, &args.advertise)
+        && !is_loopback(host)
+    {
+        note(&format!(
+            "warning: Kafka clients are sent to {host}, but the brokers listen on loopback only; add --bind 0.0.0.0"
+        ));
+    }
 }

@@ -368,3 +368,23 @@ fn a_name_in_a_contract_that_the_manifests_lack_gets_a_warning() {
         "{text}"
     );
 }
+
+#[test]
+fn the_proxy_keys_are_judged_by_the_listeners_on_kubernetes() {
+    let secured = "  security: {}\n  listeners: {external: [{name: office, type: LoadBalancer, kafka: {port: 9095}}]}\n";
+    for (listeners, sources, fault) in [
+        ("KAFKA_TLS,amqps", "10.0.8.0/24, ::1", ""),
+        ("EXTERNAL_OFFICE", "fd00::/64", ""),
+        ("KAFKA,AMQP", "::1", "choose from KAFKA_TLS, AMQPS"),
+        ("PEER", "::1", "names PEER"),
+        ("EXTERNAL_OFFICE", "10.0.0.0/33", "no IP address"),
+        ("EXTERNAL_OFFICE", "", "set millrace.proxy.sources"),
+        ("", "::1", "set millrace.proxy.listeners"),
+    ] {
+        let config =
+            format!("millrace.proxy.listeners: '{listeners}', millrace.proxy.sources: '{sources}'");
+        let (code, text) = piped(cluster("name: shop", &config) + secured);
+        assert_eq!(code, i32::from(!fault.is_empty()), "{config}: {text}");
+        assert!(text.contains(fault), "{config}: {text}");
+    }
+}

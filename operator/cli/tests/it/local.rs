@@ -127,6 +127,23 @@ fn manifest_that_cannot_be_is_named_by_file_line_and_field() {
 }
 
 #[test]
+fn variables_of_a_broker_and_a_host_that_is_not_bound_get_a_warning() {
+    // The warnings come before the refusal of the manifest, so no broker starts.
+    let place = Place::with(&TOPIC.replace("partitions: 3", "partitions: none"));
+    let local = || {
+        let mut command = place.local(0);
+        command.env_clear().env("KAFKA_HOME", "/opt/kafka");
+        command.args(["--advertise", "lab.example"]);
+        command
+    };
+    let text = refused(local().env("RABBITMQ_DEFAULT_PASS", "s3cret"));
+    assert!(text.contains("ignores RABBITMQ_DEFAULT_PASS;"), "{text}");
+    assert!(text.contains("add --bind"), "{text}");
+    let text = refused(local().args(["--bind", "127.0.0.1"]));
+    assert!(!text.contains("warning"), "{text}");
+}
+
+#[test]
 fn nothing_to_check_is_not_right() {
     let empty = tempfile::tempdir().unwrap();
     let mut check = Command::new(env!("CARGO_BIN_EXE_millrace"));

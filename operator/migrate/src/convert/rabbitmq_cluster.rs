@@ -105,6 +105,12 @@ pub(super) fn cluster(all: &mut Collected<'_>, resource: &Resource) -> Result<()
     };
     read_override(all, &mut new, own.at("spec.override", &spec["override"]));
     report_unconverted(all, own);
+    if new.envelope.cluster.name == name {
+        let text = format!(
+            "both operators create a Service named {name}; while RabbitMQ runs in the same namespace, give another name with --cluster"
+        );
+        all.remarks.push(origin.note("metadata.name", text));
+    }
     let secret = resource.key(all, &format!("{name}-default-user"));
     rabbitmq_logins::add_default_user(all, &new, &keys, Some(secret));
     end(all, new);

@@ -88,3 +88,26 @@ fn a_bound_address_opens_the_clients_listeners_and_guest_unless_the_manifest_dec
     layout.security = Some(Settings::new(None));
     assert!(!layout.admits_remote_guest(None));
 }
+
+#[test]
+fn a_proxy_gets_the_local_counterparts_of_the_listeners_on_kubernetes() {
+    for (plain, given, expected) in [
+        (Plain::Closed, "kafka_tls, AMQPS", "KAFKA,AMQP"),
+        (Plain::Kept, "KAFKA,AMQPS", "KAFKA_PLAIN,AMQP"),
+        (Plain::Closed, "EXTERNAL_OFFICE,KAFKA_TLS", "KAFKA"),
+        (Plain::Closed, "EXTERNAL_OFFICE", ""),
+    ] {
+        let mut secured = layout(1);
+        secured.security = Some(Settings {
+            plain,
+            ..Settings::new(None)
+        });
+        let spec = serde_json::json!({
+            "storage": { "size": "1Gi" }, "config": { "millrace.proxy.listeners": given },
+        });
+        let text = secured.properties(0, Some(&serde_json::from_value(spec).unwrap()));
+        let mut lines = text.lines().rev();
+        let last = lines.find_map(|line| line.strip_prefix("millrace.proxy.listeners="));
+        assert_eq!(last, Some(expected), "{given}");
+    }
+}

@@ -167,3 +167,18 @@ fn a_classic_queue_is_converted_before_it_gets_the_overrides_of_a_quorum_queue()
     assert!(!plan.converts && plan.refusals.is_empty());
     assert_eq!(plan.changes, ["x-delivery-limit: none -> 3"]);
 }
+
+#[test]
+fn a_classic_resource_fits_a_quorum_queue_only_after_a_conversion() {
+    let classic = queue(json!({ "type": "Classic", "arguments": { "x-queue-mode": "lazy" } }));
+    let mut have = there(&queue(json!({ "type": "Quorum" })));
+    assert_eq!(
+        alteration(&classic, &have, &[]).refusals[0].reason,
+        "Conflict"
+    );
+    assert_eq!(type_advice(&classic, &have), "");
+    have.arguments
+        .insert(FORMER_TYPE.to_owned(), json!("classic"));
+    assert_eq!(alteration(&classic, &have, &[]), Alteration::default());
+    assert!(type_advice(&classic, &have).ends_with("set spec.type: Quorum"));
+}

@@ -13,6 +13,7 @@ use serde_json::Value;
 
 use super::change::Change;
 use crate::access::{LOGIN_ADVICE, ROLE_ADVICE, tls_advice, with_scheme};
+use crate::container;
 
 /// Time for one request: importing definitions takes long.
 const TIMEOUT: Duration = Duration::from_secs(120);
@@ -33,7 +34,10 @@ impl Management {
         } else {
             "https://localhost:15672"
         };
-        let address = with_scheme(address.unwrap_or(default), &access)?;
+        let is_own_broker =
+            address.is_none() && access.tls == Tls::default() && container::is_image();
+        let own = is_own_broker.then(container::management_url).flatten();
+        let address = with_scheme(address.or(own.as_deref()).unwrap_or(default), &access)?;
         let base = Url::parse(&address).ok();
         let base = base.filter(|url| matches!(url.scheme(), "http" | "https") && url.has_host());
         let mut base = base.with_context(|| {

@@ -5,6 +5,7 @@ use api::admin::{BrokerConfig, ConfigEdit};
 use api::client::Admin;
 use clap::Subcommand;
 
+use super::advertised;
 use crate::output::{Consent, Format, Loss, Table, known, note, show};
 use crate::verb::key_value;
 
@@ -79,6 +80,9 @@ pub(super) async fn run(admin: &Admin, format: Format, args: Args) -> Result<()>
         dry_run: true,
     };
     let mut after = admin.edit_configs(&edit).await?;
+    if let Some(Some(addresses)) = edit.configs.get(advertised::KEY) {
+        advertised::warn_of_unused(admin, addresses).await;
+    }
     if consent.dry_run {
         note("dry run: nothing was changed");
     } else {

@@ -1,6 +1,6 @@
 //! The flags that select dead letters.
 
-use api::admin::{LetterFilter, LetterPosition};
+use api::admin::{LetterFilter, LetterPosition, LetterStore};
 
 use crate::verb::{key_value, time};
 
@@ -60,8 +60,31 @@ impl Filter {
     }
 }
 
+/// The argument of `show`, for clap.
+pub(super) fn position_or_id(text: &str) -> Result<String, String> {
+    match position(text) {
+        Err(advice) if !is_id(text) => Err(format!("{advice}, or an id of the column LETTER")),
+        _ => Ok(text.to_owned()),
+    }
+}
+
+/// The filter for a [`position_or_id`]. An id may have digits only, and then it is an offset in a topic.
+pub(super) fn single(store: &LetterStore, text: &str) -> LetterFilter {
+    let is_id_of_queue = store.vhost.is_some() && is_id(text);
+    let at = position(text).ok().filter(|_| !is_id_of_queue);
+    LetterFilter {
+        at,
+        ids: Vec::from_iter(at.is_none().then(|| text.to_ascii_lowercase())),
+        ..LetterFilter::default()
+    }
+}
+
+fn is_id(text: &str) -> bool {
+    text.len() == 16 && text.bytes().all(|byte| byte.is_ascii_hexdigit())
+}
+
 /// An offset alone is of partition 0.
-pub(super) fn position(text: &str) -> Result<LetterPosition, String> {
+fn position(text: &str) -> Result<LetterPosition, String> {
     let (partition, offset) = text.split_once(':').unwrap_or(("0", text));
     let numbers = partition.parse().ok().zip(offset.parse().ok());
     numbers

@@ -1,11 +1,12 @@
 //! `millrace dlq list` and `show`, and the dry run of a job.
 
 use anyhow::{Context, Result};
-use api::admin::{Letter, LetterAction, LetterFilter, LetterPosition, LetterSearch, LetterStore};
+use api::admin::{Letter, LetterAction, LetterFilter, LetterSearch, LetterStore};
 use api::client::Admin;
 use api::escape;
 use serde::Serialize;
 
+use super::filter::single;
 use crate::output::{Format, Progress, Table, age, brief, known, note, payload, print, show};
 
 const PAGE_MAX: u64 = 1_000;
@@ -88,14 +89,11 @@ pub(super) async fn one(
     admin: &Admin,
     format: Format,
     store: &LetterStore,
-    at: Option<LetterPosition>,
+    at: Option<&str>,
 ) -> Result<()> {
     let (search, mut found) = (
         LetterSearch {
-            filter: LetterFilter {
-                at,
-                ..LetterFilter::default()
-            },
+            filter: at.map(|at| single(store, at)).unwrap_or_default(),
             contents: true,
             ..LetterSearch::default()
         },

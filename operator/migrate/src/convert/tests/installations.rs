@@ -568,3 +568,17 @@ fn the_keys_of_a_default_user_that_is_not_created_are_named() {
     assert_eq!(named(&by_tokens), [true, true, false]);
     assert_eq!(definitions["vhosts"], json!([{ "name": "orders" }]));
 }
+
+#[test]
+fn a_rabbitmq_that_keeps_its_name_is_warned_of_the_shared_service() {
+    for (cluster, is_warned) in [(None, true), (Some("shop"), true), (Some("next"), false)] {
+        let options = Options {
+            cluster: cluster.map(str::to_owned),
+            ..Options::default()
+        };
+        let made = try_convert(&[rabbitmq("RabbitmqCluster", json!({}))], &options).unwrap();
+        let mut remarks = made.output.remarks.iter();
+        let has_note = remarks.any(|remark| remark.text.contains("a Service named shop"));
+        assert_eq!(has_note, is_warned, "{cluster:?}");
+    }
+}
