@@ -122,6 +122,8 @@ def test_the_rabbitmq_service_of_the_manual_keeps_its_login_and_its_volume(start
     assert through_amqp(amqp(port, "shop:example", "orders"), "mail") == b"after 0"
     assert container.await_startup().execute(*service["healthcheck"]["test"][1:]).returncode == 0
     assert "mail" in container.execute("rabbitmqctl", "-p", "orders", "list_queues").stdout
+    assert "orders" in container.execute("/millrace", "vhost", "list").stdout
+    assert "shop" in container.execute("/millrace", "amqpctl", "list_users").stdout
     with pytest.raises(pika.exceptions.ProbableAuthenticationError):
         amqp(port)
     assert not container.is_open(9092) and not container.is_open(8081)

@@ -106,13 +106,6 @@ class Users(Case):
         one.start()
         self.assertIn("orders", str(one.admin("GET", "vhosts")))
 
-    def test_the_verbs_in_the_image_log_in_as_the_default_user(self):
-        (one,) = self.containers(1, APP)
-        for words, row in (("vhost", "list"), "/"), (("amqpctl", "list_users"), "app"):
-            code, text = self.millrace(*words, MILLRACE_IMAGE="1", **one.variables)
-            self.assertEqual(code, 0, text)
-            self.assertIn(row, text)
-
     def test_a_deleted_default_user_stays_deleted_after_the_loss_of_a_volume(self):
         first, second, _ = self.containers(3, APP)
         self.assertTrue(second.admits("app", "pw"))
