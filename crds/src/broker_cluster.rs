@@ -11,6 +11,7 @@ use crate::argument::{Argument, lacks, one_line};
 use crate::quantity::{Amount, Bytes};
 
 mod access_status;
+mod backup;
 mod external;
 mod operation;
 mod progress;
@@ -23,6 +24,10 @@ mod tenant;
 pub use access_status::{
     BrokerAddress, CertificatesStatus, IssuedCertificate, ListenerStatus, PeerTls, Protocol,
     Rotation, RotationPhase,
+};
+pub use backup::{
+    BACKUP_HEALTHY, Backup, BackupStatus, ObjectStore, RESTORE_HELD, RESTORED, Restore,
+    RestorePhase, RestoreStatus,
 };
 pub use external::{Access, ExternalListener, ExternalPorts, Routing, ServiceType, TrafficPolicy};
 pub use operation::{
@@ -39,7 +44,10 @@ pub use security::{
     NetworkPolicy, OAuth, OAuthConsole, OAuthGroup, Security, TlsPorts,
 };
 pub use status::{BrokerClusterStatus, BrokerStatus, StorageStatus};
-pub use template::{Mount, PodTemplate, PodVolume, ServiceTemplate, Sidecar, Template, UserIds};
+pub use template::{
+    Mount, PodTemplate, PodVolume, ServiceAccountTemplate, ServiceTemplate, Sidecar, Template,
+    UserIds,
+};
 pub use tenant::{Tenant, TenantQuotas};
 
 /// Ports that every broker uses for the admin API and for its peers.
@@ -72,6 +80,9 @@ pub const CERTIFICATES_HEALTHY: &str = "CertificatesHealthy";
     validation = Rule::new("!quantity(string(self.spec.storage.size)).isLessThan(quantity(string(oldSelf.spec.storage.size))) || (has(oldSelf.status) && has(oldSelf.status.storage) && !quantity(string(self.spec.storage.size)).isLessThan(quantity(string(oldSelf.status.storage.size))))")
         .field_path(".spec.storage.size")
         .message("storage.size cannot shrink, because Kubernetes cannot shrink a volume: keep at least status.storage.size"),
+    validation = Rule::new("!has(self.spec.restore) || (has(oldSelf.spec.restore) && self.spec.restore == oldSelf.spec.restore) || ((has(oldSelf.status) && has(oldSelf.status.restore)) ? oldSelf.status.restore.phase in ['Preparing', 'Copying'] : has(oldSelf.spec.restore))")
+        .field_path(".spec.restore")
+        .message("restore is only for a new cluster, and cannot change once that serves: create another BrokerCluster, or use millrace restore topic"),
     scale(
         spec_replicas_path = ".spec.replicas",
         status_replicas_path = ".status.replicas",
@@ -141,6 +152,8 @@ pub const CERTIFICATES_HEALTHY: &str = "CertificatesHealthy";
         .message("security closes the plain listeners of this cluster: set security.keepPlainListeners to true while clients move, or to false to close them now").field_path(".security"),
     validation = Rule::new("has(self.security) || !has(oldSelf.security) || (has(oldSelf.security.keepPlainListeners) && oldSelf.security.keepPlainListeners)")
         .message("removing security opens the cluster to everybody: set security.keepPlainListeners to true first").field_path(".security"),
+    validation = Rule::new("!has(self.backup) || has(self.objectStore)")
+        .message("backup needs objectStore").field_path(".backup"),
     validation = Rule::new("!has(self.stopped) || !self.stopped || self.storage.reclaim == oldSelf.storage.reclaim")
         .message("storage.reclaim cannot change while the cluster is stopped: start it first").field_path(".storage"),
     validation = Rule::new("has(self.security) || !has(self.listeners.external) || self.listeners.external.all(l, l.access == 'InsecurePlaintext')")
@@ -254,6 +267,15 @@ pub struct BrokerClusterSpec {
     /// data may be lost.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub recovery: Option<Recovery>,
+    /// The bucket that the backup writes to, and that restores of a topic or a queue read.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub object_store: Option<ObjectStore>,
+    /// A continuous backup into objectStore. An empty block turns it on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub backup: Option<Backup>,
+    /// Starts a new cluster from a backup. It can be corrected until the cluster serves, and may stay afterwards.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub restore: Option<Restore>,
     /// The id of the data on volumes that an earlier cluster left. It is needed only when their claims
     /// were made anew. Absent: the id on the claims, or else a new one.
     #[serde(default, skip_serializing_if = "Option::is_none")]

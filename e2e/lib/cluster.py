@@ -78,13 +78,13 @@ class Local:
         self.process.wait()
 
 
-def start(millrace: str, data: Path, *arguments: object, env: Mapping[str, str] | None = None) -> Local:
+def start(millrace: str, data: Path, *arguments: object, env: Mapping[str, str] | None = None, cwd: Path | None = None) -> Local:
     """Returns when the cluster is ready. The files `log` and `ready` are written beside the folder `data`."""
     log, ready = data.with_name("log"), data.with_name("ready")
     ready.unlink(missing_ok=True)
     command = [millrace, "local", *map(str, ["--data", data, "--ready-file", ready, *arguments])]
     with log.open("w") as output:
-        local = Local(subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=output, stderr=output, env=env), data, log, ready)
+        local = Local(subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=output, stderr=output, env=env, cwd=cwd), data, log, ready)
     try:
         local.await_ready()
     except BaseException:
@@ -94,9 +94,9 @@ def start(millrace: str, data: Path, *arguments: object, env: Mapping[str, str] 
 
 
 @contextlib.contextmanager
-def running(millrace: str, data: Path, *arguments: object) -> Iterator[Local]:
+def running(millrace: str, data: Path, *arguments: object, cwd: Path | None = None) -> Iterator[Local]:
     """A cluster for the length of the block. An exception in the block gets the ends of the logs as a note."""
-    local = start(millrace, data, *arguments)
+    local = start(millrace, data, *arguments, cwd=cwd)
     try:
         yield local
     except Exception as error:

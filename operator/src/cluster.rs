@@ -20,6 +20,7 @@ use crate::error::{Doing, Error};
 use crate::parsed::Parsed;
 
 mod apply;
+mod backup;
 mod build;
 mod certificates;
 pub mod client_access;
@@ -52,6 +53,7 @@ mod rebuild;
 mod recovery;
 mod replacement;
 mod report;
+mod restore;
 mod retained;
 mod roll;
 mod scale_in;
@@ -62,6 +64,7 @@ pub(crate) mod single_replica;
 mod spread;
 mod stop;
 mod storage;
+pub(crate) mod store_config;
 mod trouble;
 mod unconfined;
 mod upgrade;
@@ -202,6 +205,7 @@ impl Brokers {
         if Box::pin(stop::step(pass, &view, set)).await? {
             return Ok(());
         }
+        restore::observe(pass, &view);
         let requested = rebalance::step(pass, &view).await;
         pass.attempt(requested);
 
@@ -231,7 +235,8 @@ impl Brokers {
         pass.attempt(spread);
         let (held, gated) = (spread::held(pass, &view), spread::gated(pass, &view));
         pass.attempt(scheduling_gate::lift(client, &deployed, &view.pods, gated).await);
-        if let Some(mut losses) = losses.filter(|_| !pass.is_paused()) {
+        let may_rebuild = !pass.is_paused() && !restore::is_under_way(&pass.status);
+        if let Some(mut losses) = losses.filter(|_| may_rebuild) {
             losses.extend(held.map(|id| (id, spread::loss())));
             let rebuilt = Box::pin(rebuild::step(pass, &view, &deployed, &losses)).await;
             pass.attempt(rebuilt);
@@ -246,6 +251,8 @@ impl Brokers {
         let refusal = pod_check::refusal(client, &deployed, &view.pods).await;
         let refusal = pass.attempt(refusal).flatten();
         report::state(pass, &view, &deployed, refusal);
+        backup::report(pass, &view);
+        restore::report(pass, &view);
         // While a pod is missing, or may be made anew as before, its configuration is unknown.
         let complete = (0..deployed.replicas).all(|id| view.pod(id).is_some());
         if cluster.is_some() && deployed.in_use && complete && !pass.replacing {

@@ -31,6 +31,8 @@ pub mod security;
 mod apply;
 mod broker_log;
 mod report;
+mod restore;
+mod store;
 
 use certificates::Certificates;
 use children::{Children, Event};
@@ -111,6 +113,8 @@ pub enum Error {
         crate::user::LEVEL
     )]
     Level { level: i16 },
+    #[error(transparent)]
+    Store(private::Error),
     #[error("the administrator cannot be set up: {0}")]
     Administrator(String),
     #[error("signals cannot be waited for: {0}")]
@@ -130,12 +134,15 @@ pub async fn run(options: Options, manifests: Manifests, out: impl Write) -> Res
         check_ready_file(file)?;
     }
     let security = manifests.local_security(options.tls)?;
+    let store_secrets = manifests.store_secrets()?;
+    let spec = manifests.cluster.as_ref().map(|c| &c.resource.spec);
     let dir = open_data_dir(&options, &manifests)?;
     let layout = lay_out(&options, &dir, security)?;
     manifests.fit(layout.brokers)?;
     check_ports(&layout)?;
     dir.keep()?;
     prepare(&layout, &manifests, options.ready_file.as_deref())?;
+    store::prepare(spec, &store_secrets, &layout.data)?;
     let now = Timestamp::now().as_second();
     let certificates = (layout.security.as_ref()).map(|s| certificates::prepare(&layout, s, now));
     let certificates = certificates.transpose()?;
@@ -150,7 +157,6 @@ pub async fn run(options: Options, manifests: Manifests, out: impl Write) -> Res
     if let Some(notice) = security_notice(&layout) {
         report.say(notice);
     }
-    let spec = manifests.cluster.as_ref().map(|c| &c.resource.spec);
     report.exposure(&layout, spec);
     let mut children = start(&layout, options.program.clone());
     let result = serve(
@@ -209,8 +215,11 @@ async fn bring_up(
 ) -> Result<(), Error> {
     let started = Instant::now();
     let access = certificates.map(|c| c.access.clone()).unwrap_or_default();
+    let admin = Admin::with_access(layout.addresses("ADMIN"), access.clone())?;
+    if (manifests.cluster.iter()).any(|cluster| cluster.resource.spec.restore.is_some()) {
+        restore::follow(&admin, report).await;
+    }
     wait_ready(layout, &access, report).await?;
-    let admin = Admin::with_access(layout.addresses("ADMIN"), access)?;
     if layout.security.is_some() || !manifests.users.is_empty() {
         let level = admin.features().await?.level;
         if level < crate::user::LEVEL {
@@ -431,9 +440,10 @@ fn prepare(layout: &Layout, manifests: &Manifests, ready_file: Option<&Path>) ->
         let path = layout.guest_file();
         std::fs::write(&path, layout::GUEST).map_err(|source| Error::Write { path, source })?;
     }
+    let stores = store::properties(spec, &layout.data);
     for i in 0..layout.brokers {
         let path = layout.config_file(i);
-        std::fs::write(&path, layout.properties(i, spec))
+        std::fs::write(&path, layout.properties(i, spec) + stores.as_str())
             .map_err(|source| Error::Write { path, source })?;
         let dir = layout.broker_dir(i);
         std::fs::create_dir_all(&dir).map_err(|source| Error::Write { path: dir, source })?;

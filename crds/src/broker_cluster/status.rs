@@ -6,8 +6,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    CertificatesStatus, ListenerStatus, PeerTls, RebalanceStatus, RebuildStatus, RecoveryStatus,
-    Relocation, Roll, ScaleIn, Stop, Upgrade,
+    BackupStatus, CertificatesStatus, ListenerStatus, PeerTls, RebalanceStatus, RebuildStatus,
+    RecoveryStatus, Relocation, RestoreStatus, Roll, ScaleIn, Stop, Upgrade,
 };
 use crate::quantity::Bytes;
 
@@ -88,6 +88,10 @@ pub struct BrokerClusterStatus {
     pub relocation: Option<Relocation>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub recovery: Option<RecoveryStatus>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub backup: Option<BackupStatus>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub restore: Option<RestoreStatus>,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]

@@ -31,6 +31,19 @@ pub struct Template {
     /// The headless Service NAME-brokers, which gives each broker its DNS name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub brokers_service: Option<ServiceTemplate>,
+    /// The ServiceAccount NAME-brokers, which the brokers' pods run as.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub service_account: Option<ServiceAccountTemplate>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct ServiceAccountTemplate {
+    /// Annotations of the ServiceAccount, such as the role of a workload identity. A change restarts no broker.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[schemars(extend("maxProperties" = 64))]
+    #[x_kube(validation = Rule::new(OWN_ANNOTATIONS).message(OWN_ANNOTATIONS_MESSAGE))]
+    pub annotations: BTreeMap<String, String>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, KubeSchema)]

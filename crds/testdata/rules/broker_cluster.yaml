@@ -124,3 +124,19 @@ cases:
   - { name: reclaim of a stopped cluster, create: { stopped: true }, update: { storage: { reclaim: Delete } }, refused: while the cluster is stopped }
   - { name: upgrade window, update: { update: { upgradeWindow: "Mon-Wed,Sat 22:00-04:00" } } }
   - { name: upgrade window with a zone, create: { update: { upgradeWindow: "02:00-04:00 CET" } }, refused: does not match }
+  - { name: backup, update: { objectStore: { url: "s3://acme/main", secretName: s3, kmsKey: alias/a }, backup: { interval: 1s, window: 24h, exclude: ["logs.*"] } } }
+  - { name: backup without a store, create: { backup: {} }, refused: backup needs objectStore }
+  - { name: backup too often, create: { objectStore: { url: "gs://a" }, backup: { interval: 99ms } }, refused: from 100ms to 24h }
+  - { name: backup without a window, create: { objectStore: { url: "gs://a" }, backup: { window: 0s } }, refused: from 1s to }
+  - { name: two exclusions in one, create: { objectStore: { url: "gs://a" }, backup: { exclude: ["a,b"] } }, refused: match }
+  - { name: store with keys in its url, create: { objectStore: { url: "s3://id:key@a/b" } }, refused: keys belong in the Secret }
+  - { name: store above its bucket, create: { objectStore: { url: "s3://a/../b" } }, refused: write url like }
+  - { name: store with an endpoint, create: { objectStore: { url: "s3://a/b/", endpoint: "https://minio:9000", region: eu-1, caSecretName: ca } } }
+  - { name: endpoint without a scheme, create: { objectStore: { url: "s3://a", endpoint: "minio:9000" } }, refused: write endpoint like }
+  - { name: CA of a plain endpoint, create: { objectStore: { url: "s3://a", endpoint: "http://minio", caSecretName: ca } }, refused: needs an https }
+  - { name: KMS key outside S3, create: { objectStore: { url: "az://a", kmsKey: k } }, refused: only S3 takes }
+  - { name: folder with keys, create: { objectStore: { url: "file://a", secretName: s } }, refused: a folder has only a url }
+  - { name: restore stays, create: { restore: { from: { url: "s3://a" }, time: "2027-01-05T09:30:00Z" } }, update: { replicas: 5 } }
+  - { name: restore is corrected, create: { restore: { from: { url: "s3://a" } } }, update: { restore: { backup: friday } } }
+  - { name: restore is added, update: { restore: { from: { url: "s3://a" } } }, refused: only for a new cluster }
+  - { name: restore of two points, create: { restore: { from: { url: "s3://a" }, time: "2027-01-05T09:30:00Z", backup: friday } }, refused: not both }

@@ -3,6 +3,7 @@
 
 mod fresh;
 mod names;
+mod restore;
 mod rules;
 mod server;
 mod versions;

@@ -19,6 +19,7 @@ mod security;
 pub(super) mod service;
 pub(super) mod service_account;
 pub(super) mod statefulset;
+mod store;
 pub(super) mod tls;
 
 #[cfg(test)]

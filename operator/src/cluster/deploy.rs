@@ -16,7 +16,7 @@ use super::validated::{self, Cluster};
 use super::view::View;
 use super::{
     Brokers, apply, config, default_requests, fallback, live_config, made, peer_tls, quorum,
-    retained, scale_in, spread, storage, volumes,
+    restore, retained, scale_in, spread, storage, volumes,
 };
 use crate::desk::Note;
 use crate::error::{Doing, Error};
@@ -47,6 +47,11 @@ pub(super) async fn run(
             // New brokers join a cluster that runs.
             object.spec.replicas = before.replicas;
             pass.working("Growing", "brokers are added when the others have started");
+        }
+        if restore::is_under_way(&pass.status) && object.spec.replicas > before.replicas {
+            // The brokers of a restore must agree on their number.
+            object.spec.replicas = before.replicas;
+            pass.working("Growing", "brokers are added when the restore has ended");
         }
         hold_back_security(pass, &mut object.spec, before)?;
         if let Some(running) = view.template_file(before) {

@@ -11,7 +11,7 @@ use kube::ResourceExt;
 use super::deployed::Deployed;
 use super::pass::Pass;
 use super::view::View;
-use super::{peer_tls, pods, spread, storage};
+use super::{peer_tls, pods, restore, spread, storage};
 use crate::desk::Note;
 use crate::error::{Doing, Error};
 use crate::roller::{self, Brokers, Next, World};
@@ -128,6 +128,7 @@ fn brokers_pods(pass: &Pass<'_>, view: &View, deployed: &Deployed) -> Vec<roller
         {
             pod.target.clear();
         }
+        restore::adjust(&mut pod, real, view, deployed);
         Some(pod)
     };
     (0..deployed.replicas).filter_map(convert).collect()

@@ -14,6 +14,7 @@ use kube::ResourceExt;
 
 use super::listeners::{self, Listener};
 use super::made::Made;
+use super::store_config::{self, SecretFolder};
 use super::{external, pod_template, quorum, security_config, single_replica};
 use crate::plan::Refusal;
 
@@ -65,6 +66,9 @@ pub(super) struct Cluster {
     pub(super) gates_pods: bool,
     /// Users file of the AMQP listener.
     pub(super) users: Option<UsersSecret>,
+    pub(super) store_secrets: Vec<SecretFolder>,
+    pub(super) has_workload_identity: bool,
+    pub(super) account_annotations: BTreeMap<String, String>,
     /// The brokers' configuration but for what differs from broker to broker.
     pub(super) properties: BTreeMap<String, String>,
     pub(super) pod: PodTemplate,
@@ -94,6 +98,9 @@ pub(super) fn validate(
     }
     check_access(spec)?;
     pod_template::check(spec)?;
+    if let Some(refusal) = store_config::folder_refusals(spec).pop() {
+        return Err(refusal);
+    }
     if let Some(resources) = &spec.resources {
         check_resources(resources)?;
     }
@@ -144,6 +151,9 @@ pub(super) fn validate(
         requires_peer_tls: false,
         gates_pods: false,
         users: spec.amqp.as_ref().map(|a| a.users_secret.clone()),
+        store_secrets: store_config::secret_folders(spec),
+        has_workload_identity: store_config::has_workload_identity(spec),
+        account_annotations: template.service_account.unwrap_or_default().annotations,
         properties: BTreeMap::new(),
         pod: template.pod.unwrap_or_default(),
         clients_template: template.service.unwrap_or_default(),
@@ -160,10 +170,11 @@ pub(super) fn validate(
 }
 
 /// # Errors
-/// The listeners, `security` and the security keys of `config` do not fit together.
+/// The listeners, `security`, the stores and their keys in `config` do not fit together.
 pub(crate) fn check_access(spec: &BrokerClusterSpec) -> Result<(), Refusal> {
     listeners::check(spec)?;
     external::check(spec)?;
+    store_config::check(spec)?;
     super::proxy::check(spec)?;
     security_config::check(spec)
 }
@@ -261,6 +272,11 @@ fn properties(cluster: &BrokerCluster, v: &Cluster) -> BTreeMap<String, String> 
         .iter()
         .map(|(k, value)| (k.clone(), value.to_string()))
         .collect();
+    properties.extend(store_config::properties(
+        spec,
+        store_config::DIRECTORY,
+        str::to_owned,
+    ));
     let mut set = |key: &str, value: String| properties.insert(key.to_owned(), value);
     set("cluster.id", v.cluster_id.clone());
     set("log.dirs", "/var/lib/millrace/data".to_owned());

@@ -31,6 +31,10 @@ pub(super) struct View {
     /// Absent if the brokers did not list them.
     pub(super) topics: Option<Vec<admin::Topic>>,
     pub(super) shards: Option<Vec<admin::Shard>>,
+    /// Asked for only with `spec.backup`.
+    pub(super) backup: Option<admin::BackupStatus>,
+    /// Asked for only if the spec or the status has a restore. Brokers answer before they serve.
+    pub(super) restore: Option<admin::ClusterRestore>,
     /// The certificates that each broker uses.
     pub(super) answers: probe::Answers,
 }
@@ -51,6 +55,16 @@ impl View {
             shards = client.shards().await.ok();
             (admin, seen) = (Some(client), Some(cluster));
         }
+        let (mut backup, mut restore) = (None, None);
+        if let Some(client) = admin.as_ref().filter(|_| object.spec.backup.is_some()) {
+            backup = Box::pin(client.backup()).await.ok();
+        }
+        let was_restored = (object.status.as_ref()).is_some_and(|of| of.restore.is_some());
+        if (was_restored || object.spec.restore.is_some())
+            && let Ok(client) = desk.directory.admin(&namespace, &name)
+        {
+            restore = Box::pin(client.cluster_restore()).await.ok();
+        }
         let labelled = ListParams::default().labels(&format!("{CLUSTER_LABEL}={name}"));
         let claims: Api<PersistentVolumeClaim> = Api::namespaced(desk.client.clone(), &namespace);
         let claims = claims.list(&labelled).await;
@@ -69,6 +83,8 @@ impl View {
             health,
             topics,
             shards,
+            backup,
+            restore,
             answers,
         })
     }

@@ -34,6 +34,7 @@ mod schemas;
 mod secrets;
 mod set;
 mod source;
+mod stores;
 #[cfg(test)]
 mod tests;
 mod tree;
@@ -143,6 +144,7 @@ fn read_grouped(
         in_use.extend(manifests.config_maps_in_use());
         manifests.secrets = Arc::clone(&secrets);
         in_use.extend(manifests.secrets_in_use());
+        in_use.extend(manifests.store_secrets_in_use());
     }
     if let Some(first) = clusters.first_mut() {
         first.skipped = found.skipped;

@@ -99,6 +99,35 @@ spec:
                 required:
                 - usersSecret
                 type: object
+              backup:
+                description: A continuous backup into objectStore. An empty block turns it on.
+                properties:
+                  exclude:
+                    description: Topics whose records are left out, as names with the wildcards * and ?.
+                    items:
+                      maxLength: 249
+                      minLength: 1
+                      pattern: ^\*?([a-zA-Z0-9._?-]+\*?)*$
+                      type: string
+                    maxItems: 64
+                    type: array
+                  interval:
+                    description: "The time between two points. Absent: 10s."
+                    maxLength: 32
+                    pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                    type: string
+                    x-kubernetes-validations:
+                    - message: backup.interval must be from 100ms to 24h
+                      rule: duration(self) >= duration('100ms') && duration(self) <= duration('24h')
+                  window:
+                    description: "For how long a point can be restored. Absent: 168h."
+                    maxLength: 32
+                    pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                    type: string
+                    x-kubernetes-validations:
+                    - message: backup.window must be from 1s to 876000h
+                      rule: duration(self) >= duration('1s') && duration(self) <= duration('876000h')
+                type: object
               ca:
                 description: The built-in CA. Every cluster has one for the mutual TLS between its brokers.
                 properties:
@@ -809,6 +838,70 @@ spec:
                   and machines. A broker whose volume lies on one node cannot leave it.
                 maxProperties: 32
                 type: object
+              objectStore:
+                description: >-
+                  The bucket that the backup writes to, and that restores of a topic or a queue
+                  read.
+                properties:
+                  caSecretName:
+                    description: Secret of this namespace whose ca.crt verifies the endpoint.
+                    maxLength: 253
+                    pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
+                    type: string
+                  endpoint:
+                    description: The address of a store that is not the provider's own.
+                    maxLength: 1024
+                    type: string
+                    x-kubernetes-validations:
+                    - message: write endpoint like https://minio.example:9000, without a user or a query
+                      rule: self.matches('^https?://[!-~]*[/0-9A-Za-z]$') && !self.matches('[@?#]')
+                  kmsKey:
+                    description: The id, the alias or the ARN of the key with which S3 encrypts each object.
+                    maxLength: 2048
+                    pattern: ^[a-zA-Z0-9:/._-]+$
+                    type: string
+                  region:
+                    description: The region of an S3 bucket.
+                    maxLength: 63
+                    pattern: ^[a-zA-Z0-9][a-zA-Z0-9._-]*$
+                    type: string
+                  secretName:
+                    description: Secret of this namespace with the store's keys. New values need no restart.
+                    maxLength: 253
+                    pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
+                    type: string
+                  url:
+                    description: >-
+                      s3://BUCKET/PATH, gs://BUCKET/PATH or az://CONTAINER/PATH. Local mode also
+                      takes file://FOLDER.
+                    maxLength: 1024
+                    type: string
+                    x-kubernetes-validations:
+                    - message: >-
+                        write url like s3://BUCKET/PATH, gs://BUCKET/PATH or az://CONTAINER/PATH, with
+                        letters, digits and ._=+~- in the path; a host belongs in endpoint, and keys
+                        belong in the Secret
+                      rule: >-
+                        self.matches('^file://.+$') ||
+                        (self.matches('^(s3|gs|az)://[A-Za-z0-9][A-Za-z0-9._-]*(/[A-Za-z0-9._=+~-]+)*/?$') && !self.matches('/[.][.]?(/|$)'))
+                  workloadIdentity:
+                    description: >-
+                      With true, brokers without keys log in as the ServiceAccount NAME-brokers, or
+                      as their machine.
+                    type: boolean
+                required:
+                - url
+                type: object
+                x-kubernetes-validations:
+                - fieldPath: .kmsKey
+                  message: "only S3 takes a kmsKey: give the bucket a default key instead"
+                  rule: "!has(self.kmsKey) || self.url.startsWith('s3:')"
+                - fieldPath: .caSecretName
+                  message: caSecretName needs an https:// endpoint
+                  rule: "!has(self.caSecretName) || !has(self.endpoint) || self.endpoint.startsWith('https:')"
+                - fieldPath: .url
+                  message: "a folder has only a url: remove the other fields"
+                  rule: "!self.url.startsWith('file:') || !(has(self.endpoint) || has(self.region) || has(self.secretName) || has(self.caSecretName) || has(self.workloadIdentity))"
               rack:
                 default:
                   key: topology.kubernetes.io/zone
@@ -918,6 +1011,97 @@ spec:
                     maxProperties: 16
                     type: object
                 type: object
+              restore:
+                description: >-
+                  Starts a new cluster from a backup. It can be corrected until the cluster
+                  serves, and may stay afterwards.
+                properties:
+                  backup:
+                    description: A named backup.
+                    maxLength: 253
+                    pattern: ^[a-zA-Z0-9._-]+$
+                    type: string
+                  from:
+                    description: The store that is read.
+                    properties:
+                      caSecretName:
+                        description: Secret of this namespace whose ca.crt verifies the endpoint.
+                        maxLength: 253
+                        pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
+                        type: string
+                      endpoint:
+                        description: The address of a store that is not the provider's own.
+                        maxLength: 1024
+                        type: string
+                        x-kubernetes-validations:
+                        - message: write endpoint like https://minio.example:9000, without a user or a query
+                          rule: self.matches('^https?://[!-~]*[/0-9A-Za-z]$') && !self.matches('[@?#]')
+                      kmsKey:
+                        description: The id, the alias or the ARN of the key with which S3 encrypts each object.
+                        maxLength: 2048
+                        pattern: ^[a-zA-Z0-9:/._-]+$
+                        type: string
+                      region:
+                        description: The region of an S3 bucket.
+                        maxLength: 63
+                        pattern: ^[a-zA-Z0-9][a-zA-Z0-9._-]*$
+                        type: string
+                      secretName:
+                        description: Secret of this namespace with the store's keys. New values need no restart.
+                        maxLength: 253
+                        pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
+                        type: string
+                      url:
+                        description: >-
+                          s3://BUCKET/PATH, gs://BUCKET/PATH or az://CONTAINER/PATH. Local mode also
+                          takes file://FOLDER.
+                        maxLength: 1024
+                        type: string
+                        x-kubernetes-validations:
+                        - message: >-
+                            write url like s3://BUCKET/PATH, gs://BUCKET/PATH or az://CONTAINER/PATH, with
+                            letters, digits and ._=+~- in the path; a host belongs in endpoint, and keys
+                            belong in the Secret
+                          rule: >-
+                            self.matches('^file://.+$') ||
+                            (self.matches('^(s3|gs|az)://[A-Za-z0-9][A-Za-z0-9._-]*(/[A-Za-z0-9._=+~-]+)*/?$') && !self.matches('/[.][.]?(/|$)'))
+                      workloadIdentity:
+                        description: >-
+                          With true, brokers without keys log in as the ServiceAccount NAME-brokers, or
+                          as their machine.
+                        type: boolean
+                    required:
+                    - url
+                    type: object
+                    x-kubernetes-validations:
+                    - fieldPath: .kmsKey
+                      message: "only S3 takes a kmsKey: give the bucket a default key instead"
+                      rule: "!has(self.kmsKey) || self.url.startsWith('s3:')"
+                    - fieldPath: .caSecretName
+                      message: caSecretName needs an https:// endpoint
+                      rule: "!has(self.caSecretName) || !has(self.endpoint) || self.endpoint.startsWith('https:')"
+                    - fieldPath: .url
+                      message: "a folder has only a url: remove the other fields"
+                      rule: "!self.url.startsWith('file:') || !(has(self.endpoint) || has(self.region) || has(self.secretName) || has(self.caSecretName) || has(self.workloadIdentity))"
+                  time:
+                    description: >-
+                      The newest point at or before this time. Without time and backup, the newest
+                      point is restored.
+                    format: date-time
+                    type: string
+                  timeline:
+                    description: >-
+                      The cluster that wrote the point, as its status.backup.timeline. It is needed
+                      if several fit.
+                    maxLength: 36
+                    pattern: ^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$
+                    type: string
+                required:
+                - from
+                type: object
+                x-kubernetes-validations:
+                - message: give restore.time or restore.backup, not both
+                  rule: "!has(self.time) || !has(self.backup)"
               security:
                 description: |-
                   TLS, logins and ACLs for all clients, and an audit log. An empty block secures everything.
@@ -3136,6 +3320,21 @@ spec:
                             'app.kubernetes.io/component', 'app.kubernetes.io/instance',
                             'app.kubernetes.io/part-of', 'app.kubernetes.io/managed-by']))
                     type: object
+                  serviceAccount:
+                    description: The ServiceAccount NAME-brokers, which the brokers' pods run as.
+                    properties:
+                      annotations:
+                        additionalProperties:
+                          type: string
+                        description: >-
+                          Annotations of the ServiceAccount, such as the role of a workload identity. A
+                          change restarts no broker.
+                        maxProperties: 64
+                        type: object
+                        x-kubernetes-validations:
+                        - message: "the operator sets the annotations millrace.dev/*: use other keys"
+                          rule: self.all(k, !k.startsWith('millrace.dev/'))
+                    type: object
                 type: object
               tenants:
                 description: Namespaces that are confined to their own names and virtual hosts.
@@ -3354,6 +3553,9 @@ spec:
               rule: >-
                 has(self.security) || !has(oldSelf.security) ||
                 (has(oldSelf.security.keepPlainListeners) && oldSelf.security.keepPlainListeners)
+            - fieldPath: .backup
+              message: backup needs objectStore
+              rule: "!has(self.backup) || has(self.objectStore)"
             - fieldPath: .storage
               message: "storage.reclaim cannot change while the cluster is stopped: start it first"
               rule: "!has(self.stopped) || !self.stopped || self.storage.reclaim == oldSelf.storage.reclaim"
@@ -3375,6 +3577,23 @@ spec:
               amqpAddress:
                 description: Address that AMQP clients connect to.
                 type: string
+              backup:
+                description: >-
+                  The window of the backup. While the backup is healthy, the times are up to 5
+                  minutes old.
+                properties:
+                  newestPoint:
+                    description: The newest point that can be restored.
+                    format: date-time
+                    type: string
+                  oldestPoint:
+                    description: The oldest point that can be restored.
+                    format: date-time
+                    type: string
+                  timeline:
+                    description: The cluster's prefix in the store.
+                    type: string
+                type: object
               brokers:
                 items:
                   properties:
@@ -3826,6 +4045,32 @@ spec:
                 description: Brokers that exist, for /scale.
                 format: int32
                 type: integer
+              restore:
+                description: The outcome of spec.restore.
+                properties:
+                  percent:
+                    description: The part of all replicas that is on the disks.
+                    format: int32
+                    type: integer
+                  phase:
+                    description: |-
+                      Preparing and Copying: no client is served. Held: clients are served, and nothing expires.
+                      Ignored: the volumes had data.
+                    enum:
+                    - Preparing
+                    - Copying
+                    - Held
+                    - Finished
+                    - Ignored
+                    type: string
+                  point:
+                    description: The time of the point that is restored.
+                    format: date-time
+                    type: string
+                required:
+                - percent
+                - phase
+                type: object
               roll:
                 description: A rolling restart.
                 properties:
@@ -4024,6 +4269,9 @@ spec:
         - fieldPath: .spec.storage.size
           message: "storage.size cannot shrink, because Kubernetes cannot shrink a volume: keep at least status.storage.size"
           rule: "!quantity(string(self.spec.storage.size)).isLessThan(quantity(string(oldSelf.spec.storage.size))) || (has(oldSelf.status) && has(oldSelf.status.storage) && !quantity(string(self.spec.storage.size)).isLessThan(quantity(string(oldSelf.status.storage.size))))"
+        - fieldPath: .spec.restore
+          message: "restore is only for a new cluster, and cannot change once that serves: create another BrokerCluster, or use millrace restore topic"
+          rule: "!has(self.spec.restore) || (has(oldSelf.spec.restore) && self.spec.restore == oldSelf.spec.restore) || ((has(oldSelf.status) && has(oldSelf.status.restore)) ? oldSelf.status.restore.phase in ['Preparing', 'Copying'] : has(oldSelf.spec.restore))"
     served: true
     storage: false
     subresources:
@@ -4103,6 +4351,31 @@ spec:
                     type: object
                 required:
                 - usersSecret
+                type: object
+              backup:
+                properties:
+                  exclude:
+                    items:
+                      maxLength: 249
+                      minLength: 1
+                      pattern: ^\*?([a-zA-Z0-9._?-]+\*?)*$
+                      type: string
+                    maxItems: 64
+                    type: array
+                  interval:
+                    maxLength: 32
+                    pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                    type: string
+                    x-kubernetes-validations:
+                    - message: backup.interval must be from 100ms to 24h
+                      rule: duration(self) >= duration('100ms') && duration(self) <= duration('24h')
+                  window:
+                    maxLength: 32
+                    pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                    type: string
+                    x-kubernetes-validations:
+                    - message: backup.window must be from 1s to 876000h
+                      rule: duration(self) >= duration('1s') && duration(self) <= duration('876000h')
                 type: object
               ca:
                 properties:
@@ -4609,6 +4882,56 @@ spec:
                   type: string
                 maxProperties: 32
                 type: object
+              objectStore:
+                properties:
+                  caSecretName:
+                    maxLength: 253
+                    pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
+                    type: string
+                  endpoint:
+                    maxLength: 1024
+                    type: string
+                    x-kubernetes-validations:
+                    - message: write endpoint like https://minio.example:9000, without a user or a query
+                      rule: self.matches('^https?://[!-~]*[/0-9A-Za-z]$') && !self.matches('[@?#]')
+                  kmsKey:
+                    maxLength: 2048
+                    pattern: ^[a-zA-Z0-9:/._-]+$
+                    type: string
+                  region:
+                    maxLength: 63
+                    pattern: ^[a-zA-Z0-9][a-zA-Z0-9._-]*$
+                    type: string
+                  secretName:
+                    maxLength: 253
+                    pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
+                    type: string
+                  url:
+                    maxLength: 1024
+                    type: string
+                    x-kubernetes-validations:
+                    - message: >-
+                        write url like s3://BUCKET/PATH, gs://BUCKET/PATH or az://CONTAINER/PATH, with
+                        letters, digits and ._=+~- in the path; a host belongs in endpoint, and keys
+                        belong in the Secret
+                      rule: >-
+                        self.matches('^file://.+$') ||
+                        (self.matches('^(s3|gs|az)://[A-Za-z0-9][A-Za-z0-9._-]*(/[A-Za-z0-9._=+~-]+)*/?$') && !self.matches('/[.][.]?(/|$)'))
+                  workloadIdentity:
+                    type: boolean
+                required:
+                - url
+                type: object
+                x-kubernetes-validations:
+                - fieldPath: .kmsKey
+                  message: "only S3 takes a kmsKey: give the bucket a default key instead"
+                  rule: "!has(self.kmsKey) || self.url.startsWith('s3:')"
+                - fieldPath: .caSecretName
+                  message: caSecretName needs an https:// endpoint
+                  rule: "!has(self.caSecretName) || !has(self.endpoint) || self.endpoint.startsWith('https:')"
+                - fieldPath: .url
+                  message: "a folder has only a url: remove the other fields"
+                  rule: "!self.url.startsWith('file:') || !(has(self.endpoint) || has(self.region) || has(self.secretName) || has(self.caSecretName) || has(self.workloadIdentity))"
               rack:
                 default:
                   key: topology.kubernetes.io/zone
@@ -4691,6 +5014,75 @@ spec:
                     maxProperties: 16
                     type: object
                 type: object
+              restore:
+                properties:
+                  backup:
+                    maxLength: 253
+                    pattern: ^[a-zA-Z0-9._-]+$
+                    type: string
+                  from:
+                    properties:
+                      caSecretName:
+                        maxLength: 253
+                        pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
+                        type: string
+                      endpoint:
+                        maxLength: 1024
+                        type: string
+                        x-kubernetes-validations:
+                        - message: write endpoint like https://minio.example:9000, without a user or a query
+                          rule: self.matches('^https?://[!-~]*[/0-9A-Za-z]$') && !self.matches('[@?#]')
+                      kmsKey:
+                        maxLength: 2048
+                        pattern: ^[a-zA-Z0-9:/._-]+$
+                        type: string
+                      region:
+                        maxLength: 63
+                        pattern: ^[a-zA-Z0-9][a-zA-Z0-9._-]*$
+                        type: string
+                      secretName:
+                        maxLength: 253
+                        pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
+                        type: string
+                      url:
+                        maxLength: 1024
+                        type: string
+                        x-kubernetes-validations:
+                        - message: >-
+                            write url like s3://BUCKET/PATH, gs://BUCKET/PATH or az://CONTAINER/PATH, with
+                            letters, digits and ._=+~- in the path; a host belongs in endpoint, and keys
+                            belong in the Secret
+                          rule: >-
+                            self.matches('^file://.+$') ||
+                            (self.matches('^(s3|gs|az)://[A-Za-z0-9][A-Za-z0-9._-]*(/[A-Za-z0-9._=+~-]+)*/?$') && !self.matches('/[.][.]?(/|$)'))
+                      workloadIdentity:
+                        type: boolean
+                    required:
+                    - url
+                    type: object
+                    x-kubernetes-validations:
+                    - fieldPath: .kmsKey
+                      message: "only S3 takes a kmsKey: give the bucket a default key instead"
+                      rule: "!has(self.kmsKey) || self.url.startsWith('s3:')"
+                    - fieldPath: .caSecretName
+                      message: caSecretName needs an https:// endpoint
+                      rule: "!has(self.caSecretName) || !has(self.endpoint) || self.endpoint.startsWith('https:')"
+                    - fieldPath: .url
+                      message: "a folder has only a url: remove the other fields"
+                      rule: "!self.url.startsWith('file:') || !(has(self.endpoint) || has(self.region) || has(self.secretName) || has(self.caSecretName) || has(self.workloadIdentity))"
+                  time:
+                    format: date-time
+                    type: string
+                  timeline:
+                    maxLength: 36
+                    pattern: ^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$
+                    type: string
+                required:
+                - from
+                type: object
+                x-kubernetes-validations:
+                - message: give restore.time or restore.backup, not both
+                  rule: "!has(self.time) || !has(self.backup)"
               security:
                 properties:
                   certificate:
@@ -5933,6 +6325,17 @@ spec:
                             'app.kubernetes.io/component', 'app.kubernetes.io/instance',
                             'app.kubernetes.io/part-of', 'app.kubernetes.io/managed-by']))
                     type: object
+                  serviceAccount:
+                    properties:
+                      annotations:
+                        additionalProperties:
+                          type: string
+                        maxProperties: 64
+                        type: object
+                        x-kubernetes-validations:
+                        - message: "the operator sets the annotations millrace.dev/*: use other keys"
+                          rule: self.all(k, !k.startsWith('millrace.dev/'))
+                    type: object
                 type: object
               tenants:
                 items:
@@ -6091,6 +6494,9 @@ spec:
               rule: >-
                 has(self.security) || !has(oldSelf.security) ||
                 (has(oldSelf.security.keepPlainListeners) && oldSelf.security.keepPlainListeners)
+            - fieldPath: .backup
+              message: backup needs objectStore
+              rule: "!has(self.backup) || has(self.objectStore)"
             - fieldPath: .storage
               message: "storage.reclaim cannot change while the cluster is stopped: start it first"
               rule: "!has(self.stopped) || !self.stopped || self.storage.reclaim == oldSelf.storage.reclaim"
@@ -6110,6 +6516,17 @@ spec:
             properties:
               amqpAddress:
                 type: string
+              backup:
+                properties:
+                  newestPoint:
+                    format: date-time
+                    type: string
+                  oldestPoint:
+                    format: date-time
+                    type: string
+                  timeline:
+                    type: string
+                type: object
               brokers:
                 items:
                   properties:
@@ -6451,6 +6868,26 @@ spec:
               replicas:
                 format: int32
                 type: integer
+              restore:
+                properties:
+                  percent:
+                    format: int32
+                    type: integer
+                  phase:
+                    enum:
+                    - Preparing
+                    - Copying
+                    - Held
+                    - Finished
+                    - Ignored
+                    type: string
+                  point:
+                    format: date-time
+                    type: string
+                required:
+                - percent
+                - phase
+                type: object
               roll:
                 properties:
                   approval:
@@ -6603,6 +7040,9 @@ spec:
         - fieldPath: .spec.storage.size
           message: "storage.size cannot shrink, because Kubernetes cannot shrink a volume: keep at least status.storage.size"
           rule: "!quantity(string(self.spec.storage.size)).isLessThan(quantity(string(oldSelf.spec.storage.size))) || (has(oldSelf.status) && has(oldSelf.status.storage) && !quantity(string(self.spec.storage.size)).isLessThan(quantity(string(oldSelf.status.storage.size))))"
+        - fieldPath: .spec.restore
+          message: "restore is only for a new cluster, and cannot change once that serves: create another BrokerCluster, or use millrace restore topic"
+          rule: "!has(self.spec.restore) || (has(oldSelf.spec.restore) && self.spec.restore == oldSelf.spec.restore) || ((has(oldSelf.status) && has(oldSelf.status.restore)) ? oldSelf.status.restore.phase in ['Preparing', 'Copying'] : has(oldSelf.spec.restore))"
     served: true
     storage: true
     subresources:

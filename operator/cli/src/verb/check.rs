@@ -24,6 +24,7 @@ pub(crate) fn run(args: &Args) -> Result<()> {
             problems.extend(manifests.too_large_for(brokers));
         }
         problems.extend(dry_run(manifests, &mut warnings)?);
+        warnings.extend(manifests.only_for_local_mode());
     }
     manifest::refuse(problems)?;
     for manifests in &clusters {

@@ -34,7 +34,7 @@ use super::super::{listeners, scheduling_gate};
 use super::{
     BROKERS, CANDIDATES, Cluster, DEFAULT_RESOURCES, EQUIVALENT_TARGETS, FOLLOWED_IMAGE, PLACED,
     RACK, RESOURCES, RESTART, TARGET, USER_IDS, additions, config_map, fingerprint, label_selector,
-    labels, made, metadata, security, selector, tls,
+    labels, made, metadata, security, selector, store, tls,
 };
 use crate::await_rack::{PROJECTED, RACK_FILE};
 
@@ -54,6 +54,7 @@ pub(in crate::cluster) const BINARY: &str = "/millrace";
 pub(in crate::cluster) fn build(cluster: &Cluster) -> Result<StatefulSet, serde_json::Error> {
     let mut template = template(cluster);
     if let Some(pod) = &mut template.spec {
+        store::add(cluster, pod);
         additions::add(cluster, pod);
     }
     // All that a restart would change: the template names the configuration by its content.

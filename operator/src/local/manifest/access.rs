@@ -158,7 +158,7 @@ impl Manifests {
         })
     }
 
-    fn ca(&self, from: &Document, field: &str, name: &str) -> Result<String, Problem> {
+    pub(super) fn ca(&self, from: &Document, field: &str, name: &str) -> Result<String, Problem> {
         let bytes = self.secrets.value(from, field, name, credential_key::CA)?;
         let pem = pki::certificates_only(&String::from_utf8_lossy(&bytes));
         match pki::Certificate::parse(&pem) {

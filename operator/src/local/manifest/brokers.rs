@@ -118,7 +118,9 @@ impl Manifests {
             queue_memory_bytes: usize::from(brokers) << 30,
             security: self.settings(false),
         };
-        layout.properties(0, self.cluster.as_ref().map(|c| &c.resource.spec))
+        let spec = self.cluster.as_ref().map(|c| &c.resource.spec);
+        let stores = crate::local::store::properties(spec, &layout.data);
+        layout.properties(0, spec) + stores.as_str()
     }
 
     /// Everything that cannot be on so many brokers.

@@ -157,10 +157,15 @@ impl Judge {
         let value = document.to_json();
         let mut problems = metadata::check(&document, &value["metadata"]);
         match admission.admit(value, None) {
-            Ok(value) if problems.is_empty() => match K::deserialize(&value) {
-                Ok(resource) => return Ok(Box::new(Located { resource, document })),
-                Err(error) => problems.push(document.problem("", error.to_string())),
-            },
+            Ok(value) if problems.is_empty() => {
+                match serde_path_to_error::deserialize::<_, K>(&value) {
+                    Ok(resource) => return Ok(Box::new(Located { resource, document })),
+                    Err(error) => {
+                        let (field, reason) = (error.path().to_string(), error.inner().to_string());
+                        problems.push(document.problem(&field, reason));
+                    }
+                }
+            }
             Ok(_) => {}
             Err(violations) => {
                 let violations = violations.into_iter();

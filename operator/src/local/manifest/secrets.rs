@@ -1,9 +1,11 @@
 //! The `Secret` documents among manifests, for the resources that name them. No problem quotes a value.
 
+use std::collections::BTreeMap;
 use std::fmt;
 
 use k8s_openapi::ByteString;
 
+use super::tree::Data;
 use super::{Document, Place, Problem};
 
 #[derive(Default)]
@@ -37,11 +39,7 @@ impl Secrets {
         name: &str,
         key: &str,
     ) -> Result<Vec<u8>, Problem> {
-        let Some(secret) = self.find(from, name) else {
-            let reason =
-                format!("the manifests have no Secret '{name}' in this namespace; add it with -f");
-            return Err(from.problem(field, reason));
-        };
+        let secret = self.require(from, field, name)?;
         for map in ["stringData", "data"] {
             let Some(node) = secret.root.get(map).and_then(|entries| entries.get(key)) else {
                 continue;
@@ -59,6 +57,40 @@ impl Secrets {
             return decoded.map(|bytes| bytes.0).map_err(not_base64);
         }
         Err(from.problem(field, format!("the Secret '{name}' has no key '{key}'")))
+    }
+
+    /// All values of the Secret, as the text files of a mounted one.
+    pub(super) fn files(
+        &self,
+        from: &Document,
+        field: &str,
+        name: &str,
+    ) -> Result<BTreeMap<String, String>, Problem> {
+        let secret = self.require(from, field, name)?;
+        let is_allowed = |c: char| c.is_ascii_alphanumeric() || "-_.".contains(c);
+        let mut files = BTreeMap::new();
+        for map in ["stringData", "data"] {
+            let Some(Data::Mapping(entries)) = secret.root.get(map).map(|node| &node.data) else {
+                continue;
+            };
+            for key in entries.keys() {
+                if matches!(key.as_str(), "" | "." | "..") || !key.chars().all(is_allowed) {
+                    let reason = "a key has only letters, digits, '-', '_' and '.'";
+                    return Err(secret.problem(map, reason));
+                }
+                let value = self.value(from, field, name, key)?;
+                files.insert(key.clone(), String::from_utf8_lossy(&value).into_owned());
+            }
+        }
+        Ok(files)
+    }
+
+    fn require(&self, from: &Document, field: &str, name: &str) -> Result<&Document, Problem> {
+        self.find(from, name).ok_or_else(|| {
+            let reason =
+                format!("the manifests have no Secret '{name}' in this namespace; add it with -f");
+            from.problem(field, reason)
+        })
     }
 
     /// The last one counts, as with `kubectl apply`. A document without a namespace may be applied to any.

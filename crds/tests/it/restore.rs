@@ -1,0 +1,27 @@
+//! The rule on `spec.restore` reads the status, which the cases of `rules` lack.
+
+use crds::admission::Admission;
+use serde_json::json;
+
+#[test]
+fn a_restore_can_change_only_until_the_cluster_serves() {
+    let admission = Admission::of("BrokerCluster").unwrap();
+    let cluster = |url: &str, phase: &str| {
+        json!({
+            "apiVersion": "millrace.dev/v1alpha1", "kind": "BrokerCluster", "metadata": { "name": "a" },
+            "spec": { "storage": { "size": "1Gi" }, "restore": { "from": { "url": url } } },
+            "status": { "restore": { "phase": phase, "percent": 0 } },
+        })
+    };
+    for (phase, url, is_admitted) in [
+        ("Preparing", "s3://b", true),
+        ("Copying", "s3://b", true),
+        ("Held", "s3://a", true),
+        ("Held", "s3://b", false),
+        ("Ignored", "s3://b", false),
+    ] {
+        let old = admission.admit(cluster("s3://a", phase), None).unwrap();
+        let verdict = admission.admit(cluster(url, phase), Some(&old));
+        assert_eq!(verdict.is_ok(), is_admitted, "{phase}, {url}: {verdict:?}");
+    }
+}

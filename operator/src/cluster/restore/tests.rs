@@ -1,0 +1,89 @@
+use serde_json::{Value, json};
+
+use super::*;
+use crate::cluster::build::{config_map, statefulset};
+use crate::cluster::pods;
+use crate::cluster::validated::tests::validated;
+
+fn seen(phase: admin::RestorePhase, problem: Option<&str>) -> ClusterRestore {
+    ClusterRestore {
+        phase,
+        message: String::new(),
+        problem: problem.map(str::to_owned),
+        store: None,
+        point: None,
+        bytes_done: 10,
+        bytes_total: 30,
+    }
+}
+
+#[test]
+fn the_conditions_tell_the_progress_the_problem_and_the_hold() {
+    let told = |phase, problem: Option<&str>| {
+        let findings = findings(&status(&seen(phase, problem)).unwrap(), problem);
+        let line =
+            |of: &Finding| format!("{}={:?} {}: {}", of.kind, of.holds, of.reason, of.message);
+        findings.iter().map(line).collect::<Vec<_>>()
+    };
+    assert_eq!(
+        told(admin::RestorePhase::Copying, Some("no keys")),
+        ["Restored=Some(false) RestoreBlocked: restoring the cluster: 33%; no keys"]
+    );
+    assert!(told(admin::RestorePhase::Held, None)[1].starts_with("RestoreHeld=Some(true)"));
+    assert_eq!(
+        told(admin::RestorePhase::Finished, None),
+        ["Restored=Some(true) Restored: the cluster was restored"]
+    );
+}
+
+/// What the roller does with a running pod of `before`, which is not ready, after an edit to `after`.
+fn fate(before: &Value, after: &Value, restore: ClusterRestore) -> &'static str {
+    let [before, after] = [before, after].map(|spec| validated(spec.clone()));
+    let template = statefulset::build(&before).unwrap().spec.unwrap().template;
+    let mut real = Pod {
+        metadata: template.metadata.unwrap(),
+        spec: template.spec,
+        status: None,
+    };
+    real.metadata.name = Some("main-0".to_owned());
+    real.metadata.uid = Some("p".to_owned());
+    real.metadata.resource_version = Some("1".to_owned());
+    let deployed = Deployed::of(&statefulset::build(&after).unwrap());
+    let view = View {
+        config_maps: vec![config_map::build(&before), config_map::build(&after)],
+        restore: Some(restore),
+        ..View::default()
+    };
+    let mut pod = pods::for_roller(&real, &deployed).unwrap();
+    pod.started = true;
+    adjust(&mut pod, &real, &view, &deployed);
+    match (pod.target == deployed.target, pod.is_idle()) {
+        (true, _) => "stays",
+        (false, true) => "restarts at once",
+        (false, false) => "needs a permit",
+    }
+}
+
+#[test]
+fn a_restoring_broker_restarts_only_for_a_correction() {
+    use admin::RestorePhase::{Copying, Held};
+    let spec =
+        |url: &str, image: &str| json!({ "image": image, "restore": { "from": { "url": url } } });
+    let before = spec("s3://a", "old");
+    for (url, image, phase, problem, expected) in [
+        ("s3://a", "old", Copying, Some("no keys"), "stays"),
+        ("s3://a", "new", Copying, None, "stays"),
+        (
+            "s3://a",
+            "new",
+            Copying,
+            Some("no keys"),
+            "restarts at once",
+        ),
+        ("s3://b", "old", Copying, None, "restarts at once"),
+        ("s3://b", "old", Held, None, "needs a permit"),
+    ] {
+        let found = fate(&before, &spec(url, image), seen(phase, problem));
+        assert_eq!(found, expected, "{url} {image} {phase:?} {problem:?}");
+    }
+}

@@ -1,0 +1,51 @@
+//! The inputs that local mode needs for the object stores of a BrokerCluster.
+
+use super::{Error, Located, Manifests, Place, Problem, refuse};
+use crate::cluster::store_config;
+use crate::credential_key;
+use crate::local::store::Secrets;
+
+impl Manifests {
+    /// What the operator would refuse, although local mode takes it.
+    #[must_use]
+    pub fn only_for_local_mode(&self) -> Vec<Problem> {
+        let Some(Located { resource, document }) = &self.cluster else {
+            return Vec::new();
+        };
+        let refusals = store_config::folder_refusals(&resource.spec).into_iter();
+        refusals
+            .map(|of| document.problem(&format!("spec.{}.url", of.field), of.message))
+            .collect()
+    }
+
+    /// # Errors
+    /// Each Secret that the manifests lack, or that cannot be used.
+    pub(in crate::local) fn store_secrets(&self) -> Result<Secrets, Error> {
+        let (mut secrets, mut problems) = (Secrets::new(), Vec::new());
+        if let Some(Located { resource, document }) = &self.cluster {
+            for folder in store_config::secret_folders(&resource.spec) {
+                let files = if folder.is_ca {
+                    let pem = self.ca(document, &folder.field, &folder.secret);
+                    pem.map(|pem| [(credential_key::CA.to_owned(), pem)].into())
+                } else {
+                    self.secrets.files(document, &folder.field, &folder.secret)
+                };
+                match files {
+                    Ok(files) => drop(secrets.insert(folder.name, files)),
+                    Err(problem) => problems.push(problem),
+                }
+            }
+        }
+        refuse(problems).map(|()| secrets)
+    }
+
+    pub(super) fn store_secrets_in_use(&self) -> Vec<Place> {
+        let Some(Located { resource, document }) = &self.cluster else {
+            return Vec::new();
+        };
+        let folders = store_config::secret_folders(&resource.spec).into_iter();
+        folders
+            .filter_map(|folder| self.secrets.place(document, &folder.secret))
+            .collect()
+    }
+}
