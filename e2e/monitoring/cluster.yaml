@@ -4,6 +4,8 @@ metadata: { name: main }
 spec:
   replicas: 3
   storage: { size: 1Gi }
+  objectStore: { url: "file://store" }
+  backup: { interval: 1s }
   config:
     offsets.topic.num.partitions: 1
     transaction.state.log.num.partitions: 1

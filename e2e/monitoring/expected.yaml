@@ -35,6 +35,10 @@ millrace-cluster:
     Moves: { values: { left: 0 } }
     Bytes left to move: { values: { bytes: 0 } }
     Held dead letters, top 10 queues: { values: { refunds in /: 1 } }
+    Newest point: { value: [0, 60] }
+    Oldest point: { value: *age }
+    Logs behind: { value: 0 }
+    Object store traffic: { values: { written: [60000, 1000000000] } }
 
 millrace-topic:
   offers: { topic: [__consumer_offsets, __transaction_state, noise, orders, orders.dlq, retries] }

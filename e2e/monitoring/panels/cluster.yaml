@@ -239,3 +239,45 @@ rows:
         queries:
           "found on {{pod}}": max by (pod) (millrace_log_damaged_ranges_total{$scope})
           "repaired on {{pod}}": max by (pod) (millrace_log_repaired_ranges_total{$scope})
+
+  - title: Backup
+    stats:
+      - title: Newest point
+        description: The age of the newest point that can be restored. A restore would lack this much.
+        unit: s
+        empty: No backup
+        query: time() - max(millrace_backup_newest_point_timestamp_seconds{$scope} > 0)
+      - title: Oldest point
+        description: How far back a restore can go.
+        unit: s
+        empty: No backup
+        query: time() - max(millrace_backup_oldest_point_timestamp_seconds{$scope} > 0)
+      - title: Logs behind
+        description: Partitions and queues that the last point has as of an earlier time.
+        empty: No backup
+        query: max(millrace_backup_logs_behind{$scope})
+      - title: Logs being uploaded
+        description: Logs whose older part is not in the store yet. No new point can be restored until it is.
+        empty: No backup
+        query: max(millrace_backup_logs_incomplete{$scope})
+    graphs:
+      - title: Object store traffic
+        description: Bytes between all brokers and the object store.
+        unit: Bps
+        empty: No object store
+        queries:
+          written: sum(rate(millrace_object_store_written_bytes_total{$scope}[$__rate_interval]))
+          read: sum(rate(millrace_object_store_read_bytes_total{$scope}[$__rate_interval]))
+      - title: Object store requests
+        description: Requests of all brokers, and those that failed.
+        unit: reqps
+        empty: No object store
+        queries:
+          all: sum(rate(millrace_object_store_requests_total{$scope}[$__rate_interval]))
+          failed: sum(rate(millrace_object_store_failures_total{$scope}[$__rate_interval]))
+      - title: Writes held for points
+        description: The share of time in which a broker holds new writes for a point.
+        unit: percentunit
+        empty: No backup
+        queries:
+          "{{pod}}": max by (pod) (rate(millrace_backup_hold_seconds_total{$scope}[$__rate_interval]))

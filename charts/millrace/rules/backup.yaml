@@ -1,0 +1,55 @@
+# Every broker reports the window, so the rules take the latest report of a cluster.
+groups:
+  - name: millrace-backup
+    rules:
+      - alert: MillraceBackupStale
+        # A backup without a point reports the time 0.
+        expr: |
+          time() - max by (namespace, cluster) (last_over_time(millrace_backup_newest_point_timestamp_seconds[5m]))
+          > 300 + 3 * max by (namespace, cluster) (last_over_time(millrace_backup_interval_seconds[5m]))
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          runbook: docs/runbooks/backup-stale.md
+          dashboard: /d/millrace-cluster?var-namespace={{ $labels.namespace }}&var-cluster={{ $labels.cluster }}
+          summary: Cluster {{ $labels.namespace }}/{{ $labels.cluster }} has no recent backup
+          description: |
+            A restore of cluster {{ $labels.namespace }}/{{ $labels.cluster }} would lack at least the last ten minutes.
+            `millrace backup status` has the cause.
+      - alert: MillraceObjectStoreUnreachable
+        # A broker keeps its last failure until it sends another request, so there must be new failures too.
+        expr: |
+          max by (namespace, cluster) (last_over_time(millrace_object_store_failing[5m])) > 0
+          and
+          sum by (namespace, cluster) (increase(millrace_object_store_failures_total[10m])) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          runbook: docs/runbooks/object-store-unreachable.md
+          dashboard: /d/millrace-cluster?var-namespace={{ $labels.namespace }}&var-cluster={{ $labels.cluster }}
+          summary: Cluster {{ $labels.namespace }}/{{ $labels.cluster }} cannot use its object store
+          description: |
+            Requests of cluster {{ $labels.namespace }}/{{ $labels.cluster }} to its object store have failed for five minutes.
+            Retention and compaction wait for the upload.
+      - alert: MillraceBackupGap
+        expr: |
+          time() - (max by (namespace, cluster) (last_over_time(millrace_backup_last_gap_timestamp_seconds[5m])) > 0) < 3600
+        labels: { severity: warning }
+        annotations:
+          runbook: docs/runbooks/backup-gap.md
+          dashboard: /d/millrace-cluster?var-namespace={{ $labels.namespace }}&var-cluster={{ $labels.cluster }}
+          summary: The backup of cluster {{ $labels.namespace }}/{{ $labels.cluster }} has a gap
+          description: |
+            Cluster {{ $labels.namespace }}/{{ $labels.cluster }} took no point for a while, and has resumed within the last hour.
+            A restore to a time in the gap gets the point before it.
+      - alert: MillraceBackupCollided
+        expr: |
+          max by (namespace, cluster) (last_over_time(millrace_backup_collided[5m])) > 0
+        labels: { severity: critical }
+        annotations:
+          runbook: docs/runbooks/backup-collided.md
+          dashboard: /d/millrace-cluster?var-namespace={{ $labels.namespace }}&var-cluster={{ $labels.cluster }}
+          summary: The backup of cluster {{ $labels.namespace }}/{{ $labels.cluster }} has stopped
+          description: |
+            A copy of cluster {{ $labels.namespace }}/{{ $labels.cluster }} writes to the same timeline.
+            This cluster uploads nothing until `millrace backup new-timeline`.
