@@ -4,6 +4,8 @@ metadata: { name: reference }
 spec:
   replicas: 1
   storage: { size: 1Gi }
+  objectStore: { url: "file://store" }
+  backup: {}
   config:
     offsets.topic.num.partitions: 1
     millrace.lag.interval.ms: 100

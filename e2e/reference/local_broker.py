@@ -38,6 +38,6 @@ def running(binary: str, *flags: str) -> Iterator[Ports]:
     offset = free_offset()
     with (
         tempfile.TemporaryDirectory() as folder,
-        cluster.running(binary, pathlib.Path(folder, "data"), "-f", MANIFEST, "--port-offset", offset, *flags),
+        cluster.running(binary, pathlib.Path(folder, "data"), "-f", MANIFEST, "--port-offset", offset, *flags, cwd=pathlib.Path(folder)),
     ):
         yield Ports(*(port + offset for port in Ports()))

@@ -63,6 +63,19 @@ descriptions:
   POST /v1/cordon: >-
     Cordons brokers. They get no new replicas, and the controller moves everything off them. Answers 409 if a replication
     factor or a zone rule would break.
+  GET /v1/backup: The state of the backup, its window, and the named backups.
+  POST /v1/backup/timeline: Leaves the timeline in the store as it is. The next point begins a new one.
+  GET /v1/backups/{name}: One named backup.
+  PUT /v1/backups/{name}: Keeps the next whole point beyond the window. A repeated request only changes for how long.
+  DELETE /v1/backups/{name}: Lets the point expire with the window.
+  GET /v1/restore: The restore of the whole cluster, with its point, its progress and its problem. A broker answers before it serves clients.
+  POST /v1/restore/finish: Ends the hold of a restored cluster, so that retention and TTLs apply again. It changes nothing in any other cluster.
+  GET /v1/restores: The restores of single topics and queues. The cluster remembers the last 200 that have ended.
+  GET /v1/restores/{id}: One such restore, with its progress and the owner that the object had at the point.
+  PUT /v1/restores/{id}: >-
+    Restores a topic or a queue under a new name, once for each id. `?dry_run=true` only returns the plan. Answers 409 if the new name
+    is taken, and 404 if the point lacks the object.
+  DELETE /v1/restores/{id}: Cancels a running restore, and removes what it has written.
   GET /v1/rebalance: The latest rebalance, the moves that are left, and the cordoned brokers.
   POST /v1/rebalance: Starts a rebalance and returns its plan. The body can ask for a dry run.
   DELETE /v1/rebalance: Cancels the rebalance.

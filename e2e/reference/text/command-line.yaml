@@ -3,6 +3,7 @@ descriptions:
   operator --lease-name <LEASE_NAME>: Name of the Lease for leader election.
   cluster <BROKER>: ID of the broker.
   shard <BROKER>: ID of the broker.
+  backup <NAME>: Name of the backup.
   topic <NAME>: Name of the topic.
   queue <NAME>: Name of the queue.
   user <NAME>: Name of the user.

@@ -70,6 +70,10 @@ BrokerCluster:
         - "`spec.stopped` is true, and the named pods still exist."
         - If it lasts beyond the pods' grace period, look at their nodes.
       Growing: The cluster has got more brokers, and the controller still adds voters or replicas.
+      Restoring: The brokers lay out the data of `spec.restore`, and serve no client yet.
+      RestoreBlocked:
+        - The restore does not advance. The message has the cause.
+        - Correct `spec.restore` or its Secret.
       Rolling: The operator restarts the brokers, one at a time.
       RollBlocked:
         - The next restart is not safe yet, another restart has the permit, or a restarted broker cannot start.
@@ -110,6 +114,9 @@ BrokerCluster:
       InvalidResources:
         - "`spec.resources` has an amount that is no quantity, such as `2GB`."
         - Write `2Gi` or `2G`.
+      InvalidObjectStore:
+        - A store is a folder, which works only in local mode.
+        - Give the URL of a bucket.
       InvalidTemplate:
         - A variable, volume, mount or sidecar of `spec.template.pod` is incomplete, or conflicts with the operator's own.
         - Correct the entry that the message names.
@@ -243,6 +250,40 @@ BrokerCluster:
       InOneZone:
         - The loss of the named zone would stop them, and the zones allow a better spread.
         - See the [runbook](../runbooks/majority-colocated.md).
+  BackupHealthy:
+    meaning: Present only with `spec.backup`. It does not change `Ready`. See [Backup and restore](../backup.md).
+    "True":
+      Current: The newest point is recent and whole.
+    "False":
+      Starting: No point can be restored yet.
+      Partial:
+        - The newest point has some logs as of an earlier time.
+        - See `Degraded`.
+      Failing:
+        - A point is late. The message has the cause.
+        - See the [runbook](../runbooks/object-store-unreachable.md).
+      Stale:
+        - The newest point is overdue.
+        - See the [runbook](../runbooks/backup-stale.md).
+      Collided:
+        - A copy of this cluster writes to the same timeline.
+        - See the [runbook](../runbooks/backup-collided.md).
+    Unknown:
+      NotObserved: No broker tells the state of the backup.
+  Restored:
+    meaning: Present only for a cluster that has or had `spec.restore`.
+    "True":
+      Restored: The cluster serves the restored data.
+    "False":
+      Restoring: The brokers lay out the data. The message has the progress.
+      RestoreBlocked:
+        - The restore does not advance. The message has the cause.
+        - Correct `spec.restore` or its Secret.
+      HasOwnData:
+        - The volumes had data, so nothing was restored.
+        - Restore into a `BrokerCluster` with another name.
+    Unknown:
+      NotObserved: No broker tells of a restore.
   Secured:
     meaning: It describes the running pods. The reason of `False` is the first one below that holds. See [Security](../security.md).
     "True":
@@ -280,6 +321,9 @@ BrokerCluster:
     ConfigIgnored:
       - "`spec.config` has keys that no broker reads, or that the operator replaces."
       - Correct or remove them.
+    RestoreHeld:
+      - The restored cluster is [held](../backup.md#a-held-cluster). It serves, and nothing expires.
+      - Run `millrace restore finish` when you have checked the data.
     VolumesDiffer:
       - Existing claims have another size or class than `spec.storage`. The brokers use them as they are.
       - Make the spec match the claims, or ignore the warning.

@@ -36,6 +36,23 @@ descriptions:
   millrace_ledger_uncertain: External effects that wait for a decision.
   millrace_ledger_unwritten: Records that the consumer's journal or inbox does not have yet.
   millrace_logins_failed_total: Logins that were refused.
+  millrace_backup_collided: 1 while a copy of this cluster writes to its timeline.
+  millrace_backup_cuts_total: Times that this broker held its writes for a point.
+  millrace_backup_cuts_voided_total: Holds that this broker ended itself, because the controller was late.
+  millrace_backup_hold_seconds_total: Time for which this broker held its writes.
+  millrace_backup_interval_seconds: The configured time between two points.
+  millrace_backup_last_gap_timestamp_seconds: The end of the latest gap in the window, or 0.
+  millrace_backup_logs_behind: Logs that the last point has as of an earlier time. Only the controller counts them.
+  millrace_backup_logs_incomplete: Logs whose older part is still being uploaded. Only the controller counts them.
+  millrace_backup_newest_point_timestamp_seconds: The time of the newest point that can be restored, or 0. Every broker with a backup reports the window.
+  millrace_backup_newest_whole_point_timestamp_seconds: The time of the newest point without a log that is behind, or 0.
+  millrace_backup_oldest_point_timestamp_seconds: The time of the oldest point of the window, or 0.
+  millrace_backup_sweep_failing: 1 on the controller while expired objects cannot be deleted.
+  millrace_object_store_failing: 1 while this broker's latest request to the object store has failed.
+  millrace_object_store_failures_total: Requests to the object store that failed.
+  millrace_object_store_read_bytes_total: Bytes read from the object store.
+  millrace_object_store_requests_total: Requests to the object store. Only a broker with a store has the metrics of this table.
+  millrace_object_store_written_bytes_total: Bytes written to the object store.
   millrace_broker_restart_permitted: 1 while somebody holds the restart permit for the named broker. Every broker reports all brokers.
   millrace_broker_unfenced: 1 while the named broker is registered and not fenced. Every broker reports all brokers.
   millrace_brokers_cordoned: Brokers that are being emptied, or have been. Only the controller reports it.
@@ -142,6 +159,10 @@ descriptions:
 
   MillraceClusterNotReady: A `BrokerCluster` is not ready, outside a healthy roll and outside moves of replicas among ready brokers.
   MillraceDeadLetterTopicGrows: A dead-letter topic received records in the last 10 minutes.
+  MillraceBackupCollided: A copy of the cluster writes to the same timeline.
+  MillraceBackupGap: A time without points has ended within the last hour.
+  MillraceBackupStale: The newest point of the backup is older than 5 minutes and three intervals.
+  MillraceObjectStoreUnreachable: A broker's latest request to the object store has failed, and there are new failures.
   MillraceDiskFilling: A broker's disk has less than 15 % free.
   MillraceDiskFullSoon: The trend of the last 6 hours fills a broker's disk within 4 hours. The rule needs 6 hours of history.
   MillraceDriftUncorrected: A resource has had the condition `Drifted` for more than 30 minutes.
