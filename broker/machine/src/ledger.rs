@@ -288,6 +288,15 @@ impl Ledger {
         self.end_leases(store, now_ms);
     }
 
+    /// As [`Self::advance`] in a held cluster, which forgets no receipt.
+    pub fn advance_leases(&mut self, store: &mut impl Store, now_ms: i64) {
+        self.end_leases(store, now_ms);
+    }
+
+    pub fn next_lease_end_ms(&self) -> Option<i64> {
+        self.claims.next_deadline_ms()
+    }
+
     pub fn next_deadline_ms(&self) -> Option<i64> {
         let expiry = self
             .horizon

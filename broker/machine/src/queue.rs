@@ -633,7 +633,12 @@ impl Machine {
         let unused = self
             .disuse
             .next_ms(&self.config, self.consumers.active_len());
-        let waiting = self.ready.next_deadline_ms().min(self.delayed.next_ms());
+        let expiry = if self.config.is_held {
+            NEVER
+        } else {
+            self.ready.next_deadline_ms()
+        };
+        let waiting = expiry.min(self.delayed.next_ms());
         let next = waiting.min(self.next_look_ms()).min(unused);
         let next = next.min(self.consumers.awaited_until_ms);
         (next != NEVER).then_some(next)

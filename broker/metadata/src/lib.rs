@@ -17,6 +17,7 @@ use broker_config::Voter;
 use broker_peer::{Mesh, Service};
 use broker_raft::{Bootstrap, Group, GroupId, Groups, Members, ProposeError, is_damage};
 use broker_runtime::clock::wall_ms;
+use broker_runtime::cut::Barrier;
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use machine::metadata::command::{Command, Refusal, Reply};
@@ -66,7 +67,7 @@ pub use outage::Outage;
 pub use producer_ids::ProducerIds;
 pub use quorum::{Member, QuorumStatus};
 pub use registration::{Registration, Superseded};
-pub use replica::{logged_image, stored_image};
+pub use replica::{ImageRebuild, logged_image, stored_image};
 pub use voters::directory_text;
 pub use voters::{VoterChange, VoterKey, VoterRefusal};
 
@@ -103,6 +104,8 @@ struct Inner {
     asked: leadership::Asked,
     unclean: UncleanElections,
     validator: std::sync::OnceLock<Validator>,
+    barrier: Barrier,
+    at_cut: replica::AtCut,
 }
 
 /// A check of a command that is too costly for every member's state machine.
@@ -137,6 +140,8 @@ impl Handle {
             asked: leadership::Asked::default(),
             unclean: UncleanElections::default(),
             validator: std::sync::OnceLock::new(),
+            barrier: Barrier::default(),
+            at_cut: replica::AtCut::default(),
         }))
     }
 
@@ -166,8 +171,9 @@ impl Handle {
             joining: false,
         };
         let unclean = UncleanElections::default();
+        let at_cut = replica::AtCut::default();
         let group = loop {
-            let replica = Replica::new(image.clone(), unclean.clone());
+            let replica = Replica::new(image.clone(), unclean.clone()).noting_cuts(at_cut.clone());
             match groups
                 .start_metadata_group(members.clone(), bootstrap.clone(), replica)
                 .await
@@ -196,6 +202,8 @@ impl Handle {
         tokio::spawn(lease::keep(mesh.clone(), group.voters(), images, renewed));
         let handle = Self(Arc::new(Inner {
             validator: std::sync::OnceLock::new(),
+            barrier: groups.barrier().clone(),
+            at_cut,
             this: mesh.this_broker(),
             image,
             keeper: Keeper::Group {
@@ -424,6 +432,25 @@ impl Handle {
     /// When the latest unclean election in this broker's metadata log happened, in milliseconds since 1970.
     pub fn unclean_election_ms(&self) -> Option<i64> {
         self.0.unclean.latest_ms()
+    }
+
+    /// The time that a command would carry if this broker proposed it now. It never goes back along the log.
+    pub fn now_ms(&self) -> i64 {
+        match &self.0.keeper {
+            Keeper::Memory(_) => wall_ms(),
+            Keeper::Group { group, .. } => group.now_ms(),
+        }
+    }
+
+    /// The image at that cut, if this broker was the controller. It is certain only if `Groups::note` has an end for the cut.
+    pub fn image_at(&self, cut: u64) -> Option<Arc<Image>> {
+        let (noted, image) = self.0.at_cut.lock().clone()?;
+        (noted == cut).then_some(image)
+    }
+
+    /// The barrier that all logs of this broker pass.
+    pub fn barrier(&self) -> &Barrier {
+        &self.0.barrier
     }
 
     pub fn this_broker(&self) -> BrokerId {

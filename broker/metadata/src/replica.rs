@@ -4,11 +4,12 @@
 use std::io::{self, Read, Write};
 use std::sync::Arc;
 
-use broker_raft::{Entry, GroupId, Groups, Snapshot, StateMachine, Stopped, Stuck};
+use broker_raft::{End, Entry, GroupId, Groups, Rebuild, Snapshot, StateMachine, Stopped, Stuck};
 use bytes::{BufMut, Bytes, BytesMut};
 use machine::metadata::command::Reply;
 use machine::metadata::image::Image;
 use machine::metadata::submission::Submission;
+use parking_lot::Mutex;
 use tokio::sync::watch;
 
 use super::unclean::{self, UncleanElections};
@@ -20,6 +21,35 @@ pub(super) struct Replica {
     image: Image,
     publish: watch::Sender<Arc<Image>>,
     unclean: UncleanElections,
+    at_cut: AtCut,
+}
+
+/// The image at the latest cut of the backup in which this broker led, with the number of that cut.
+pub(super) type AtCut = Arc<Mutex<Option<(u64, Arc<Image>)>>>;
+
+/// Makes the image at a point from the chunks of the object store. Every method blocks.
+pub struct ImageRebuild {
+    replica: Replica,
+    rebuild: Rebuild,
+}
+
+impl ImageRebuild {
+    pub fn new(end: End) -> Self {
+        Self {
+            replica: Replica::new(watch::Sender::default(), UncleanElections::default()),
+            rebuild: Rebuild::new(end, None),
+        }
+    }
+
+    /// See [`Rebuild::take`].
+    pub fn take(&mut self, chunk: Bytes, is_of_base: bool) -> io::Result<()> {
+        silently(|| self.rebuild.take(&mut self.replica, chunk, is_of_base))
+    }
+
+    pub fn finish(mut self) -> io::Result<Image> {
+        self.rebuild.finish(&mut self.replica)?;
+        Ok(self.replica.image)
+    }
 }
 
 impl Replica {
@@ -28,7 +58,12 @@ impl Replica {
             image: Image::genesis(),
             publish,
             unclean,
+            at_cut: AtCut::default(),
         }
+    }
+
+    pub(super) fn noting_cuts(self, at_cut: AtCut) -> Self {
+        Self { at_cut, ..self }
     }
 
     fn publish(&self) {
@@ -48,11 +83,13 @@ pub fn logged_image(groups: &Groups) -> io::Result<Image> {
 
 fn replayed(replay: impl FnOnce(&mut Replica) -> io::Result<()>) -> io::Result<Image> {
     let mut replica = Replica::new(watch::Sender::default(), UncleanElections::default());
-    // Elections of the past are not logged again.
-    tracing::subscriber::with_default(tracing::subscriber::NoSubscriber::new(), || {
-        replay(&mut replica)
-    })?;
+    silently(|| replay(&mut replica))?;
     Ok(replica.image)
+}
+
+/// Elections of the past are not logged again.
+fn silently<T>(work: impl FnOnce() -> T) -> T {
+    tracing::subscriber::with_default(tracing::subscriber::NoSubscriber::new(), work)
 }
 
 impl StateMachine for Replica {
@@ -75,6 +112,10 @@ impl StateMachine for Replica {
 
     fn leadership(&mut self, leading: bool, term: u64) {
         tracing::info!(leading, term, "controller");
+    }
+
+    fn cut(&mut self, cut: u64) {
+        *self.at_cut.lock() = Some((cut, Arc::new(self.image.clone())));
     }
 
     fn snapshot(&self) -> Snapshot {

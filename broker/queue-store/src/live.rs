@@ -3,6 +3,7 @@
 //! A backlog lies in consecutive words. A few old messages move to a map, so that they keep no word of a later,
 //! settled message in memory.
 
+mod runs;
 #[cfg(test)]
 mod tests;
 

@@ -6,7 +6,10 @@
 //! one write per wake-up. After a failure nothing is forgotten: the append is tried again, or
 //! `store/recovery.rs` opens the log anew.
 
+pub mod archived;
+pub mod capture;
 pub mod copy;
+mod lives;
 pub mod read_ahead;
 pub mod reclaim;
 pub mod record;
@@ -100,6 +103,7 @@ pub struct Store {
     reclaim: Reclaim,
     /// While it is being copied to another broker.
     outbound: Option<Box<Outbound>>,
+    tracking: Option<Box<capture::Tracking>>,
 }
 
 impl Store {
@@ -124,6 +128,7 @@ impl Store {
             untrimmed: 0,
             reclaim: Reclaim::default(),
             outbound: None,
+            tracking: None,
         }
     }
 
@@ -384,8 +389,12 @@ impl Store {
 
     /// Lets go of shared bodies whose settlements are in the log.
     pub fn trim_shared(&mut self) {
-        if let Some(links) = self.links.as_mut().filter(|_| self.settled.is_empty()) {
-            links.trim(&self.config.dir, self.live.first().unwrap_or(u64::MAX));
+        if self.links.is_none() || !self.settled.is_empty() {
+            return;
+        }
+        let needed_from = self.first_needed().unwrap_or(u64::MAX);
+        if let Some(links) = &mut self.links {
+            links.trim(&self.config.dir, needed_from);
         }
     }
 
@@ -414,7 +423,7 @@ impl Store {
 
     /// Deletes segments at the head that hold nothing unsettled.
     fn trim(&mut self) -> Result<(), Error> {
-        self.trim_before(self.live.first().unwrap_or(self.next))
+        self.trim_before(self.first_needed().unwrap_or(self.next))
     }
 
     fn trim_before(&mut self, needed: u64) -> Result<(), Error> {
@@ -470,7 +479,8 @@ impl Store {
     }
 
     /// The queue is deleted: so are its files.
-    pub fn delete(self) -> Result<(), Error> {
+    pub fn delete(mut self) -> Result<(), Error> {
+        self.outdate_captures();
         if let Some(log) = self.log {
             // A sync that is under way would write its recovery point into the directory.
             log.abandon();

@@ -5,6 +5,7 @@
 //! them; all else is answered by the driver itself. A queue begins and ends with the metadata image.
 
 mod cleaner;
+pub(crate) mod cut;
 mod hosted;
 pub(crate) mod moving;
 mod outage;
@@ -52,6 +53,8 @@ const SHRINK_BYTES: usize = 4 << 20;
 
 /// Queues that keep the buffers of their last turn for the next.
 const BUSY_MAX: usize = 4;
+/// How often a cleaning step that waits for an upload is tried again.
+const PINNED_RETRY_INTERVAL: Duration = Duration::from_millis(100);
 
 /// What a driver is told.
 pub(crate) enum Input {
@@ -79,6 +82,8 @@ pub(crate) enum Input {
     },
     /// A step of a move, to or from this broker.
     Move(moving::Step),
+    /// A question of the backup.
+    Backup(moving::Step),
     /// Memory is tight: the caches give way.
     Shrink,
     /// A step of the [`Cleaner`] has run.
@@ -149,6 +154,7 @@ struct Driver {
     /// Whose caches have still to give way.
     shrinking: Vec<QueueId>,
     cleaner: Cleaner,
+    cuts: cut::Cuts,
     outbox: Outbox,
     letters: Publisher,
 }
@@ -162,8 +168,12 @@ impl Worker for Driver {
         if !self.shrinking.is_empty() || !self.cleaner.checks.is_empty() {
             return Some(Duration::ZERO);
         }
-        let wait = self.timers.first()?.0.saturating_sub(host::now_ms());
-        Some(Duration::from_millis(u64::try_from(wait).unwrap_or(0)))
+        let timer = self.timers.first().map(|(due, _)| {
+            let wait = due.saturating_sub(host::now_ms());
+            Duration::from_millis(u64::try_from(wait).unwrap_or(0))
+        });
+        let retry = self.cleaner.is_waiting().then_some(PINNED_RETRY_INTERVAL);
+        timer.into_iter().chain(retry).min()
     }
 
     fn turn(
@@ -181,6 +191,7 @@ impl Worker for Driver {
         let inputs = first.into_iter().chain(inbox.try_iter());
         let (mut bytes, mut steps) = (0, Vec::new());
         for input in inputs.take(BATCHES_MAX) {
+            self.pass(now_ms);
             match input {
                 Input::Batch(batch) => {
                     bytes += batch.permit.bytes();
@@ -200,7 +211,7 @@ impl Worker for Driver {
                 Input::Buried(letters) => self.buried(letters),
                 // The caller may have stopped waiting.
                 Input::Salvage { queue, answer } => drop(answer.send(self.salvage(queue, now_ms))),
-                Input::Move(step) => steps.push(step),
+                Input::Move(step) | Input::Backup(step) => steps.push(step),
                 Input::Shrink => self.shrinking = self.queues.keys().copied().collect(),
                 Input::Cleaned => self.cleaned(now_ms),
                 Input::Stop => stop = true,
@@ -209,6 +220,8 @@ impl Worker for Driver {
                 break;
             }
         }
+        self.pass(now_ms);
+        self.expire_pins(now_ms);
         self.tick(now_ms);
         self.shrink();
         self.reclaim();
@@ -254,6 +267,7 @@ impl Driver {
             busy: VecDeque::new(),
             shrinking: Vec::new(),
             cleaner: Cleaner::default(),
+            cuts: cut::Cuts::new(context.links.barrier()),
             outbox: Outbox::default(),
             context,
         }
@@ -325,6 +339,9 @@ impl Driver {
                 }
             }
         }
+        if before.is_restore_held() != image.is_restore_held() {
+            changed.extend(self.queues.keys());
+        }
         for queue in ended {
             self.elsewhere.remove(queue.id);
             self.end(queue);
@@ -363,12 +380,16 @@ impl Driver {
             hosted.update(queue.clone(), image, context, now_ms, outbox);
             hosted.settle_effects(now_ms, context, outbox);
         } else if let Some(arriving) = self.arriving.remove(&id) {
-            let mut hosted;
+            let hosted;
             (hosted, early) = arriving.into_hosted(queue.clone(), image, context, now_ms);
-            hosted.settle_effects(now_ms, context, outbox);
             self.queues.insert(id, Box::new(hosted));
+            self.capture_at_cut(id);
+            if let Some(hosted) = self.queues.get_mut(&id) {
+                hosted.settle_effects(now_ms, &self.context, &mut self.outbox);
+            }
         } else {
             self.begin(queue);
+            self.capture_at_cut(id);
         }
         self.touched.insert(id);
         early
@@ -412,6 +433,9 @@ impl Driver {
     fn take_out(&mut self, id: QueueId) -> Option<Box<Hosted>> {
         let hosted = self.queues.remove(&id)?;
         self.cleaner.stop(id);
+        if hosted.is_backed_up() {
+            self.cuts.left(id);
+        }
         self.timers.remove(&(hosted.timer, id));
         self.touched.remove(&id);
         Some(hosted)
@@ -548,6 +572,9 @@ impl Driver {
                 }
             }
             queue.observe(&self.context, now_ms);
+            if queue.is_backed_up() {
+                self.cuts.changed(id);
+            }
             self.had_turn(id);
         }
     }

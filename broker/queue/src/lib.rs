@@ -13,6 +13,7 @@
 #![deny(unsafe_code)]
 
 pub mod arguments;
+pub mod backup;
 pub mod browse;
 pub mod digest;
 pub mod dump;

@@ -7,6 +7,7 @@ use std::sync::mpsc::{SendError, Sender};
 use std::sync::{Arc, OnceLock, Weak};
 
 use broker_metadata as metadata;
+use broker_runtime::cut::Barrier;
 use bytes::Bytes;
 use machine::metadata::command::{Command, Reply as Submitted};
 use machine::metadata::feature::Level;
@@ -14,7 +15,7 @@ use machine::metadata::image::{Image, Queue, QueueKind};
 use model::{BrokerId, ShardId, TopicId};
 use parking_lot::RwLock;
 use tokio::runtime;
-use tokio::sync::{SetOnce, watch};
+use tokio::sync::{Notify, SetOnce, watch};
 use uuid::Uuid;
 
 use super::Config;
@@ -32,6 +33,7 @@ use super::progress::Progress;
 use super::protocol::{Op, QueueId, Reply, Request, Response, SessionKey};
 use super::remote::Remote;
 use super::session::Shared;
+use super::store::capture::Pins;
 use super::stream::Streams;
 
 /// Who serves a queue.
@@ -79,6 +81,9 @@ pub(crate) struct Links {
     ledgers: super::ledger::Shared,
     moves: Moves,
     routes: Routes,
+    pins: Arc<Pins>,
+    /// A round of syncs of classic queues has ended.
+    synced: Notify,
     /// `None` in a handle without hosts.
     metadata: Option<metadata::Handle>,
     runtime: Option<runtime::Handle>,
@@ -115,6 +120,8 @@ impl Links {
             ledgers: super::ledger::Shared::new(config.memory_bytes_max),
             moves: Moves::default(),
             routes: Routes::default(),
+            pins: Arc::default(),
+            synced: Notify::new(),
             told: (0..config.drivers.max(1)).map(|_| 0.into()).collect(),
             config,
             metadata,
@@ -198,6 +205,20 @@ impl Links {
         &self.routes
     }
 
+    pub(super) fn pins(&self) -> &Arc<Pins> {
+        &self.pins
+    }
+
+    pub(super) fn synced(&self) -> &Notify {
+        &self.synced
+    }
+
+    /// Always open in a handle without hosts.
+    pub(super) fn barrier(&self) -> Barrier {
+        let barrier = self.metadata.as_ref().map(metadata::Handle::barrier);
+        barrier.cloned().unwrap_or_default()
+    }
+
     pub(super) fn owners(&self) -> &Owners {
         &self.owners
     }
@@ -274,7 +295,6 @@ impl Links {
         self.next_session.store(first, Ordering::Relaxed);
     }
 
-    #[cfg(test)]
     pub(super) fn shards(&self) -> Option<&super::remote::Shards> {
         self.remote.get().map(Remote::shards)
     }

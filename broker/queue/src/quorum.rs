@@ -20,6 +20,7 @@ pub(crate) mod command;
 mod deadlines;
 mod effects;
 pub(crate) mod feeder;
+mod hold;
 pub(crate) mod keeper;
 mod leaving;
 pub(crate) mod ledgers;
@@ -30,6 +31,7 @@ mod queues;
 pub(crate) mod reclaimer;
 pub(crate) mod relief;
 mod resends;
+pub(crate) mod restored;
 mod retainer;
 pub(crate) mod retention;
 mod room;
@@ -130,6 +132,8 @@ struct State {
     removed: BTreeSet<QueueId>,
     /// What its members do alike, see `machine::metadata::feature`; 0 before the shard is told.
     level: i16,
+    /// See [`hold`].
+    is_held: bool,
     letters: Letters,
     retention: Retention,
     ledgers: Ledgers,
@@ -250,6 +254,7 @@ impl Shard {
             Command::Adopt { level } => self.adopt(level, now_ms),
             Command::Configure { queue, arguments } => self.go_by(queue, Some(arguments), now_ms),
             Command::Buried { positions } => self.bury(positions),
+            Command::Hold { is_held } => self.hold(is_held, now_ms),
         }
         Ok(Bytes::new())
     }
@@ -315,7 +320,7 @@ impl Shard {
         );
         let of_ledgers = ledgers
             .values()
-            .filter_map(|ledger| ledger.next_deadline_ms());
+            .filter_map(|ledger| self.state.ledger_deadline_ms(ledger));
         self.outlook
             .set_deadline(of_ledgers.chain(of_queues).min().unwrap_or(NEVER));
     }
@@ -458,6 +463,7 @@ impl StateMachine for Shard {
         self.stores.restore(&self.state.ledgers, from)?;
         let queues = self.state.queues.values().map(|hosted| &hosted.queue);
         self.outlook.restored(self.state.level, queues);
+        self.outlook.set_held(self.state.is_held);
         self.touched.extend(self.state.queues.keys());
         self.publish_outlook(host::now_ms());
         Ok(())

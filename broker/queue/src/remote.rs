@@ -97,7 +97,6 @@ impl Remote {
         self.0.shards.distant_leaders().await
     }
 
-    #[cfg(test)]
     pub(crate) fn shards(&self) -> &Shards {
         &self.0.shards
     }

@@ -170,6 +170,7 @@ impl Worker for Rounds {
             }
         }
         links.answer(&mut outbox);
+        links.synced().notify_waiters();
         ControlFlow::Continue(())
     }
 }

@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use broker_runtime::clock::{Steady, now, steady_ms};
+use broker_runtime::cut::Barrier;
 use broker_runtime::task::spawn_blocking;
 use futures::{Stream, StreamExt};
 use openraft::OptionalSend;
@@ -28,6 +29,7 @@ use super::wal::log::Log;
 use super::{Entry, GroupId, StateMachine, Stuck, codec};
 use model::BrokerId;
 
+mod cut;
 #[cfg(test)]
 mod tests;
 
@@ -46,6 +48,7 @@ pub(super) struct Parts {
     pub(super) shelf: Arc<Shelf>,
     /// Told why, when the machine cannot go on.
     pub(super) halt: Halt,
+    pub(super) barrier: Barrier,
 }
 
 struct Shared {
@@ -64,6 +67,7 @@ struct Shared {
     /// What the last one took on the disk.
     snapshot_bytes: AtomicU64,
     damage: Found,
+    noted: tokio::sync::Mutex<cut::Noted>,
 }
 
 struct State {
@@ -73,6 +77,7 @@ struct State {
     /// Highest time that an entry carried.
     clock_ms: i64,
     leading: Leading,
+    led: Option<cut::Led>,
     /// Where the machine had its state from elsewhere: what was captured before is too old to be kept.
     restored: Option<LogId>,
     /// An entry or a restore has failed half way, so the machine must not be captured.
@@ -89,6 +94,7 @@ impl Applier {
             membership: StoredMembership::default(),
             clock_ms: 0,
             leading: Leading::default(),
+            led: None,
             restored: None,
             is_torn: false,
         };
@@ -115,6 +121,7 @@ impl Applier {
             applied: watch::channel(applied).0,
             stopped: AtomicBool::new(false),
             damage: Found::default(),
+            noted: tokio::sync::Mutex::default(),
         })))
     }
 
@@ -169,7 +176,7 @@ impl Applier {
         self.0.advance_clock(steady_ms())
     }
 
-    fn leads_in(&self, entry_term: u64) -> bool {
+    pub(super) fn leads_in(&self, entry_term: u64) -> bool {
         let Parts { log, this, .. } = &self.0.parts;
         log.lock().vote().is_some_and(|vote| {
             vote.committed
@@ -184,6 +191,12 @@ impl Applier {
         let state = &mut *self.0.state.lock();
         if leads {
             self.0.may_lead.store(true, Ordering::SeqCst);
+            if state.led.is_none_or(|led| led.term != entry_term) {
+                state.led = Some(cut::Led {
+                    term: entry_term,
+                    since_cut: self.0.parts.barrier.cut(),
+                });
+            }
         }
         let machine = state.machine.as_mut();
         state.leading.reach(entry_term, leads, machine);

@@ -32,12 +32,14 @@ use super::{
     proposer, types,
 };
 
+mod backup;
 mod bootstrap;
 mod discarding;
 mod erasure;
 mod reports;
 mod storage;
 
+pub use backup::Logged;
 pub use bootstrap::Bootstrap;
 pub use erasure::Remains;
 pub use reports::Report;
@@ -57,6 +59,7 @@ struct Shared {
     durable: Option<Durable>,
     tasks: Mutex<Vec<(GroupId, JoinHandle<()>)>>,
     halt: Halt,
+    barrier: broker_runtime::cut::Barrier,
     #[cfg(any(test, feature = "testing"))]
     consensus: std::sync::OnceLock<Arc<dyn super::simulated::Consensus>>,
 }
@@ -75,6 +78,11 @@ struct Durable {
 }
 
 impl Groups {
+    /// The barrier that all logs of this broker pass.
+    pub fn barrier(&self) -> &broker_runtime::cut::Barrier {
+        &self.0.barrier
+    }
+
     /// What the disk has left for the log; `None` where groups live in memory only.
     #[cfg(test)]
     pub(super) fn room(&self) -> Option<watch::Receiver<wal::room::Room>> {
@@ -107,6 +115,7 @@ impl Groups {
             durable: None,
             tasks: Mutex::default(),
             halt: Halt::default(),
+            barrier: broker_runtime::cut::Barrier::default(),
             #[cfg(any(test, feature = "testing"))]
             consensus: std::sync::OnceLock::new(),
         }))
@@ -173,6 +182,7 @@ impl Groups {
             }),
             tasks: Mutex::default(),
             halt: Halt::default(),
+            barrier: broker_runtime::cut::Barrier::default(),
             #[cfg(any(test, feature = "testing"))]
             consensus: std::sync::OnceLock::new(),
         }));
@@ -263,6 +273,7 @@ impl Groups {
             log: Arc::clone(&log),
             shelf: Arc::clone(&durable.shelf),
             halt: self.0.halt.clone(),
+            barrier: self.0.barrier.clone(),
         };
         let goals = durable.goals.clone();
         let voter = members.may_count_on(self.0.this);

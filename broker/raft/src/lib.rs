@@ -17,6 +17,7 @@ use applier::Applier;
 use types::TypeConfig;
 
 mod applier;
+mod archived;
 mod campaign;
 mod codec;
 mod compaction;
@@ -35,6 +36,7 @@ mod membership;
 mod network;
 mod outgoing;
 mod proposer;
+mod rebuild;
 mod rejoin;
 mod replay;
 mod runtime;
@@ -48,12 +50,14 @@ mod tests;
 mod types;
 mod wal;
 
+pub use archived::{Base, End};
 pub use compaction::Footprint;
 pub use config::Config;
 pub use damage::{Damage, is_damage};
 pub use forced::Forced;
 pub use group::{Group, ProposeError, Status};
-pub use groups::{Bootstrap, Groups, Remains, Report, Storage};
+pub use groups::{Bootstrap, Groups, Logged, Remains, Report, Storage};
+pub use rebuild::Rebuild;
 pub use replay::Stopped;
 pub use wal::Synced;
 pub use wal::log::Position;
@@ -164,6 +168,9 @@ pub trait StateMachine: Any + Send {
 
     /// Replaces the state by a snapshot that another broker, or an earlier life, wrote.
     fn restore(&mut self, snapshot: &mut dyn Read) -> io::Result<()>;
+
+    /// On the leader: the state is now that of this cut of the backup. [`Groups::note`] says whether that holds.
+    fn cut(&mut self, _cut: u64) {}
 
     /// `None` where a snapshot is whole by itself.
     fn completion(&self) -> Option<Completion> {

@@ -20,13 +20,19 @@ pub(super) struct Outgoing {
 
 impl Outgoing {
     pub(super) fn of(stored: Stored) -> Self {
+        Self::written_by(move |to| stored.copy_whole(to))
+    }
+
+    pub(super) fn written_by(
+        write: impl FnOnce(&mut dyn Write) -> io::Result<()> + Send + 'static,
+    ) -> Self {
         let (to, full) = mpsc::channel(CHUNKS_AHEAD);
         let reading = spawn_blocking(move || {
             let mut chunks = Chunks {
                 to,
                 chunk: Vec::new(),
             };
-            stored.copy_whole(&mut chunks).map(|()| chunks.chunk)
+            write(&mut chunks).map(|()| chunks.chunk)
         });
         Self { full, reading }
     }

@@ -74,8 +74,10 @@ pub(super) async fn run(parts: Parts, mut waiting: mpsc::Receiver<Proposal>) {
             answer(Err(ProposeError::NoRoom), replies);
             continue;
         }
+        let in_flight = applier.pass().await;
         let payload = codec::encode_commands(applier.now_ms(), &commands);
         let outcome = write(&raft, payload).await;
+        drop(in_flight);
         siblings = Some(Siblings {
             count: replies.len() + waiting.len(),
             until: clock::now() + SIBLINGS_PATIENCE,

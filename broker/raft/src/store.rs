@@ -74,6 +74,17 @@ impl Store {
         }
     }
 
+    /// Purges up to the chosen entry. Nothing waits for the disk: a purge that is lost is done again.
+    pub(super) fn purge_by(&self, choose: impl FnOnce(&mut Log) -> Option<LogId>) {
+        // Held until the record is queued, so that it cannot follow an erasure of the group.
+        let mut log = self.log.lock();
+        if let Some(upto) = choose(&mut log) {
+            log.purge(upto);
+            let record = Record::purge(self.group, &upto);
+            self.wal.write(vec![record], Box::new(drop));
+        }
+    }
+
     /// Waits until all that was written before is durable.
     pub(super) async fn sync(&self) -> io::Result<()> {
         self.wal.write_durably(Vec::new()).await
@@ -187,10 +198,11 @@ impl RaftLogStorage<TypeConfig> for Store {
     }
 
     async fn purge(&mut self, upto: LogId) -> Result<(), io::Error> {
-        self.log.lock().purge(upto);
-        // Nothing waits for it: a purge that is lost is done again.
-        self.wal
-            .write(vec![Record::purge(self.group, &upto)], Box::new(|_| ()));
+        if self.wal.keeps_entries() {
+            self.purge_by(|log| log.keep(upto));
+        } else {
+            self.purge_by(|_| Some(upto));
+        }
         Ok(())
     }
 }

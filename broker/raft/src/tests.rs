@@ -20,6 +20,7 @@ use super::{
     Stuck, codec, network,
 };
 
+mod backup;
 mod clock_ahead;
 mod invariants;
 mod ledger;

@@ -28,6 +28,7 @@ use parking_lot::{Mutex, RwLock};
 use tokio::sync::watch;
 
 use super::GroupId;
+use super::types::{LogId, Vote};
 use log::{Log, Position};
 pub(super) use record::{Kind, Record};
 use room::{Backlog, Room};
@@ -81,6 +82,8 @@ pub(super) struct Wal {
     failed: watch::Receiver<bool>,
     stopping: Arc<AtomicBool>,
     synced: Synced,
+    /// Purges wait for the object store.
+    keeps_entries: Arc<AtomicBool>,
 }
 
 /// The synced end of the write-ahead log. Cheap to clone.
@@ -180,6 +183,7 @@ impl Wal {
             failed,
             stopping,
             synced,
+            keeps_entries: Arc::default(),
         };
         Ok((wal, thread))
     }
@@ -265,6 +269,33 @@ impl Wal {
         // First, or the writer might carry old entries along to a place behind the record.
         *self.log(group).lock() = Log::default();
         self.write_durably(vec![record]).await
+    }
+
+    /// Replaces the log of a group that does not run by an empty one behind `last`, durably. Blocks.
+    pub(super) fn begin_behind(&self, group: GroupId, vote: Vote, last: LogId) -> io::Result<()> {
+        let mut log = Log::default();
+        log.set_vote(vote);
+        log.purge(last);
+        let erase = Record {
+            group,
+            ..Record::marker(Kind::Erase)
+        };
+        let records = [erase].into_iter().chain(log.state_records(group));
+        *self.log(group).lock() = log;
+        let (done, outcome) = mpsc::channel();
+        self.write(
+            records.collect(),
+            Box::new(move |result| drop(done.send(result))),
+        );
+        outcome.recv().unwrap_or_else(|_| Err(stopped()))
+    }
+
+    pub(super) fn keeps_entries(&self) -> bool {
+        self.keeps_entries.load(Ordering::Relaxed)
+    }
+
+    pub(super) fn set_keeps_entries(&self, keeps: bool) {
+        self.keeps_entries.store(keeps, Ordering::Relaxed);
     }
 
     /// Ends the writer once everything queued before is durable.

@@ -87,6 +87,9 @@ pub struct Config {
     /// Quorum only: the queue ignores priorities and heeds exclusive consumers, as it did before its conversion.
     #[serde(default)]
     pub was_classic: bool,
+    /// The cluster is restored and held: neither messages nor the queue expire.
+    #[serde(default)]
+    pub is_held: bool,
 }
 
 /// RabbitMQ's 406 `invalid arg 'x-…' for queue …`.
@@ -130,6 +133,7 @@ impl Config {
             zero_ttl_lasts_a_millisecond: false,
             delivers_once: false,
             was_classic: false,
+            is_held: false,
         }
     }
 

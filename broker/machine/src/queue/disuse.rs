@@ -50,7 +50,7 @@ impl Disuse {
         if config.auto_delete && self.had_consumer {
             return self.again_at_ms;
         }
-        let Some(expires_ms) = config.expires_ms else {
+        let Some(expires_ms) = config.expires_ms.filter(|_| !config.is_held) else {
             return NEVER;
         };
         let expires_ms = i64::try_from(expires_ms).unwrap_or(NEVER);

@@ -53,7 +53,9 @@ impl Machine {
 
     #[inline]
     fn expire_where(&mut self, effects: &mut Vec<Effect>, dead: impl Fn(&Message) -> bool) {
-        while let Some(message) = self.ready.pop_head_where(&dead) {
+        while !self.config.is_held
+            && let Some(message) = self.ready.pop_head_where(&dead)
+        {
             self.die(&message, Reason::Expired, effects);
         }
     }

@@ -244,6 +244,11 @@ impl Inbound {
         Ok(())
     }
 
+    /// After [`Self::finish`]: takes the former home's [`Store::lives`], so that a backup does not upload the queue again.
+    pub fn inherit(&mut self, lives: &[u8]) -> Result<(), Error> {
+        self.store.inherit(lives)
+    }
+
     /// A sync of all that is appended, if `is_due` or if much is not synced.
     pub fn begin_sync(&mut self, is_due: bool) -> Result<Option<SyncTask>, Error> {
         if is_due || self.store.wants_sync() {

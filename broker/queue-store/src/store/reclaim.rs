@@ -78,6 +78,12 @@ impl Store {
         if self.is_broken() || self.reclaim.pass.is_some() {
             return Ok(());
         }
+        if let (Some(pinned), Some(log)) = (self.pinned_from(), &mut self.log) {
+            // The rest waits for the next check.
+            log.release_before(offset(pinned))?;
+            log.list_segments();
+            return Ok(());
+        }
         if let Some(links) = &mut self.links {
             links.retain(&self.config.dir, |positions| self.live.any_in(positions));
         }

@@ -22,9 +22,9 @@ const RECORD_BYTES: usize = 12;
 /// Positions of one settlement record.
 pub(super) const SETTLED_MAX: usize = 8_192;
 
-const MESSAGE: u8 = 0;
+pub(super) const MESSAGE: u8 = 0;
 const SETTLED: u8 = 1;
-const SHARED: u8 = 2;
+pub(super) const SHARED: u8 = 2;
 
 /// A message that the log shall hold.
 pub struct Unwritten {

@@ -88,6 +88,7 @@ impl Store {
                 self.live.add(position);
             }
             self.log = Some(log);
+            self.resume_lives();
         }
         self.closed = false;
         Ok(())
@@ -101,6 +102,7 @@ impl Store {
         }
         self.closed = true;
         self.end_pass();
+        self.outdate_captures();
         self.forget_ahead();
         self.config.opened_after = Shutdown::Unclean;
         if self.config.dir.exists() {

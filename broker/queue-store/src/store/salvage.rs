@@ -50,6 +50,7 @@ impl Store {
         }
         self.closed = true;
         self.end_pass();
+        self.forget_lives()?;
         self.config.opened_after = Shutdown::Unclean;
         let refill = |offsets| self.batches_from_memory(offsets, now_ms);
         Ok(commitlog::salvage(&self.config.dir, is_usable, refill)?)

@@ -38,6 +38,11 @@ impl Cleaner {
         }
     }
 
+    /// After a turn, only the pins of a backup keep a step from running.
+    pub(super) fn is_waiting(&self) -> bool {
+        self.running.is_none() && !self.waiting.is_empty()
+    }
+
     fn is_cleaning(&self, queue: QueueId) -> bool {
         self.running
             .as_ref()
@@ -128,7 +133,8 @@ impl Driver {
 
     /// Starts the next step, if none runs. Every queue's writes and syncs of this turn must have begun.
     pub(super) fn clean(&mut self) {
-        while self.cleaner.running.is_none()
+        while self.cleaner.is_waiting()
+            && !self.context.links.pins().are_held()
             && let Some(id) = self.cleaner.waiting.pop_front()
         {
             let Some(step) = self

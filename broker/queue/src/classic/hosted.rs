@@ -5,6 +5,7 @@
 
 mod absence;
 pub(super) mod arriving;
+mod capturing;
 mod effects;
 pub(super) mod leaving;
 mod letters;
@@ -340,6 +341,10 @@ impl Hosted {
             policies::report(&self.queue, &unfit);
             self.unfit = unfit;
         }
+        if self.machine.config().is_held && !config.is_held {
+            // `x-expires` counts again from the end of the hold.
+            self.machine.declared(now_ms);
+        }
         self.machine.configure(now_ms, config, &mut self.effects);
     }
 
@@ -430,6 +435,7 @@ fn config(queue: &Queue, image: &Image, context: &Context) -> (Config, Vec<Inval
     let (config, unfit) = Config::fitting(Kind::Classic, &arguments);
     let config = Config {
         auto_delete: queue.auto_delete,
+        is_held: image.is_restore_held(),
         ..config
     };
     (config, unfit)

@@ -22,7 +22,7 @@ use crate::moving::wire::Piece;
 use crate::moving::{self, MoveError};
 use crate::store::copy::Part;
 
-pub(crate) struct Step(Box<dyn FnOnce(&mut Driver) + Send>);
+pub(crate) struct Step(pub(super) Box<dyn FnOnce(&mut Driver) + Send>);
 
 /// Asks the driver of a queue on this broker, for one attempt.
 pub(crate) struct OnDriver<'a> {

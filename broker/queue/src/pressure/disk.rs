@@ -22,6 +22,8 @@ pub(super) const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 pub(crate) struct DiskUse {
     schedule: CheckSchedule,
     claimed_bytes: AtomicU64,
+    /// The complement of [`Self::spare_bytes`], so that there is no limit before the first check.
+    unspare_bytes: AtomicU64,
 }
 
 /// Disk space that one shard will need. Ends when dropped.
@@ -35,6 +37,11 @@ impl DiskUse {
         if written_bytes > 0 {
             self.schedule.count(written_bytes);
         }
+    }
+
+    /// The free space above twice the reserve, at the last check. A backup may keep old data in it.
+    pub(crate) fn spare_bytes(&self) -> u64 {
+        !self.unspare_bytes.load(Ordering::Relaxed)
     }
 
     /// Returns when the next check is due, which is at `latest` or before.
@@ -56,6 +63,9 @@ impl DiskUse {
             tracing::warn!(dir = %dir.display(), %error, "free disk space cannot be read");
         });
         let free_bytes = disk.ok()?.free_bytes.saturating_sub(claimed_bytes);
+        let spare_bytes = free_bytes.saturating_sub(reserve_bytes.saturating_mul(2));
+        let spare_bytes = if is_wal_full { 0 } else { spare_bytes };
+        self.unspare_bytes.store(!spare_bytes, Ordering::Relaxed);
         // A reserve may be set below the size of a log file. Consumers need the rest of the last file.
         Some(is_wal_full || free_bytes < reserve_bytes)
     }

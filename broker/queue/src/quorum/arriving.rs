@@ -19,6 +19,9 @@ use crate::protocol::QueueId;
 /// Holds the [`Stage`] among the shard's arguments of the queue, and so in snapshots. No client's argument takes its place.
 pub(crate) const STAGE: &str = "x-millrace-arriving";
 
+/// An index at which no attempt can begin, and which every image has passed.
+const ENDED_ATTEMPT: u64 = 1;
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Stage {
     pub(super) attempt: u64,
@@ -170,6 +173,24 @@ impl Shard {
         }
     }
 
+    /// In a restored cluster, which numbers its attempts anew. The leader opens a complete copy if the metadata have the
+    /// switch, and drops it otherwise.
+    pub(super) fn end_arrival(&mut self, id: QueueId, now_ms: i64) {
+        let Some(hosted) = self.state.queues.get(&id) else {
+            return;
+        };
+        match hosted.stage {
+            None => {}
+            Some(stage) if stage.is_complete => {
+                let attempt = ENDED_ATTEMPT;
+                let arguments =
+                    Stage { attempt, ..stage }.among(Table::clone(&hosted.queue.arguments));
+                self.go_by(id, Some(arguments), now_ms);
+            }
+            Some(_) => self.discard(id),
+        }
+    }
+
     fn keep_copies(&mut self, id: QueueId, bodies: &[Packed], floor: u64) {
         let state = &mut self.state;
         let Some(hosted) = state.queues.get_mut(&id) else {
@@ -201,7 +222,7 @@ impl Shard {
             copied.contains(*position).then_some(())?;
             encoded.extend_from_slice(self.body(*position)?.split().1);
         }
-        let (config, _) = super::queues::config(self.state.level, &arguments);
+        let (config, _) = self.state.config(&arguments);
         let machine = Machine::decode(config, &mut &encoded[..]).ok()?;
         let dead = letters.iter().map(|(position, _)| *position);
         let needed: RoaringTreemap = machine.positions().chain(dead).collect();

@@ -102,6 +102,10 @@ pub(crate) enum Command {
     Ledger(Call),
     /// Of level 10.
     Arrive(Arrive),
+    /// The restored cluster is held, or no longer. Of level 10.
+    Hold {
+        is_held: bool,
+    },
 }
 
 const BATCH: u8 = 1;
@@ -120,6 +124,7 @@ const DIGEST: u8 = 13;
 const RECALL: u8 = 14;
 const LEDGER: u8 = 15;
 const ARRIVE: u8 = 16;
+const HOLD: u8 = 17;
 
 impl Command {
     pub(crate) fn encode(&self) -> Bytes {
@@ -151,6 +156,7 @@ impl Command {
                 out.put_u8(ARRIVE);
                 arrive.put(&mut out);
             }
+            Self::Hold { is_held } => out.put_slice(&[HOLD, u8::from(*is_held)]),
             Self::Tick => out.put_u8(TICK),
             Self::Gone { broker } => {
                 out.put_u8(GONE);
@@ -220,6 +226,9 @@ impl Command {
             },
             DIGEST => Self::Digest,
             TICK => Self::Tick,
+            HOLD => Self::Hold {
+                is_held: codec::byte(&mut input)? != 0,
+            },
             LEDGER => Self::Ledger(Call::parse(&mut input)?),
             ARRIVE => Self::Arrive(Arrive::parse(&mut input)?),
             GONE => {

@@ -56,6 +56,7 @@ pub(crate) struct Outlook {
 struct Known {
     leading: bool,
     level: i16,
+    is_held: bool,
     next_deadline_ms: Option<i64>,
     /// With what they go by.
     declared: BTreeMap<QueueId, Arc<Queue>>,
@@ -93,6 +94,10 @@ impl Outlook {
         let mut known = self.known.lock();
         known.level = level;
         known.is_all_unseen = true;
+    }
+
+    pub(super) fn set_held(&self, is_held: bool) {
+        self.known.lock().is_held = is_held;
     }
 
     /// The shard has a queue, or goes by other arguments of it.
@@ -134,6 +139,7 @@ impl Outlook {
         Due {
             leading: known.leading,
             level: known.level,
+            is_held: known.is_held,
             deadline_ms: known.next_deadline_ms,
             settled: std::mem::take(&mut known.settled),
         }
@@ -171,6 +177,7 @@ pub(crate) struct Keeper {
 struct Due {
     leading: bool,
     level: i16,
+    is_held: bool,
     deadline_ms: Option<i64>,
     settled: Vec<u64>,
 }
@@ -194,6 +201,10 @@ impl Keeper {
                 let image = images.borrow_and_update().clone();
                 if let Some(adopt) = adoption(due.level, &image) {
                     carried_out &= self.propose(&adopt).await;
+                }
+                let is_held = image.is_restore_held();
+                if carried_out && is_held != due.is_held {
+                    carried_out = self.propose(&Command::Hold { is_held }).await;
                 }
                 // No queue is declared at an old level. The next round compares all queues.
                 let ids = if carried_out {

@@ -115,9 +115,8 @@ impl Shard {
 
     pub(super) fn advance_ledgers(&mut self, now_ms: i64) {
         let is_due = |ledger: &Ledger| {
-            ledger
-                .next_deadline_ms()
-                .is_some_and(|at_ms| at_ms <= now_ms)
+            let deadline_ms = self.state.ledger_deadline_ms(ledger);
+            deadline_ms.is_some_and(|at_ms| at_ms <= now_ms)
         };
         let due: Vec<QueueId> = self
             .state
@@ -127,7 +126,16 @@ impl Shard {
             .map(|(id, _)| *id)
             .collect();
         for id in due {
-            self.with_ledger(id, |ledger, store| ledger.advance(store, now_ms));
+            self.advance_ledger(id, now_ms);
+        }
+    }
+
+    /// `None` if there is no such ledger.
+    fn advance_ledger(&mut self, id: QueueId, now_ms: i64) -> Option<()> {
+        if self.state.is_held {
+            self.with_ledger(id, |ledger, store| ledger.advance_leases(store, now_ms))
+        } else {
+            self.with_ledger(id, |ledger, store| ledger.advance(store, now_ms))
         }
     }
 

@@ -30,7 +30,7 @@ impl Shard {
         if self.state.queues.contains_key(&id) {
             return;
         }
-        let (config, unfit) = config(self.state.level, &arguments);
+        let (config, unfit) = self.state.config(&arguments);
         let queue = Arc::new(Queue {
             vhost: vhost.into(),
             name: name.into(),
@@ -92,7 +92,8 @@ impl Shard {
             return;
         }
         let mut effects = Vec::new();
-        let (config, unfit) = config(self.state.level, &hosted.queue.arguments);
+        let (mut config, unfit) = config(self.state.level, &hosted.queue.arguments);
+        config.is_held = self.state.is_held;
         if self.leading {
             policies::report(&hosted.queue, &unfit);
         }

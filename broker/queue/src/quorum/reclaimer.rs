@@ -19,7 +19,7 @@ use tokio::sync::Mutex;
 use super::body_log::reclaim::Usage;
 use super::body_log::{BodyLog, SEGMENT_BYTES};
 use super::{Shard, snapshot};
-use crate::garbage::busy_slack_bytes;
+use crate::garbage::{Estimate, busy_slack_bytes};
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 /// A pass that has failed may have read a whole segment.
@@ -89,6 +89,13 @@ impl Holdings {
             kept_log_bytes: purges.then_some(kept_bytes),
         }
     }
+}
+
+/// About the size of the shard's snapshot for another broker.
+pub(crate) fn whole_bytes(shard: &Shard) -> u64 {
+    let ledgers = shard.state.ledgers.values();
+    let receipts: u64 = ledgers.map(|ledger| ledger.horizon.receipts()).sum();
+    Estimate::default().live_bytes(snapshot::volume(&shard.state)) + receipts * RECEIPT_BYTES
 }
 
 pub(crate) struct Reclaimer {

@@ -6,7 +6,8 @@
 //!
 //! ```text
 //! u8 3, bytes(next, origins, deleted queues, level, letters, how far topics have come in, if some have,
-//!             from level 5 on: always that, and what queues retain; bytes(ledgers), if there are any),
+//!             from level 5 on: always that, and what queues retain; bytes(ledgers), if there are any;
+//!             in a held shard: always those, and u8 1),
 //! n, n x (bytes(id, virtual host, name, arguments), bytes(machine)),
 //! 0, (position + 1, bytes(message)) ..., 0     with all bodies, for another broker
 //! or 1, reach                                  with those below `reach` in the log of bodies here
@@ -32,7 +33,7 @@ use super::body_log::{BodyLog, Shelving};
 use super::ledgers::{self, Stores};
 use super::letters::Letter;
 use super::retention::Retention;
-use super::{Hosted, LEVEL_4, Last, State, letters, queues, source};
+use super::{Hosted, LEVEL_4, Last, State, letters, source};
 use crate::codec::{self, Malformed};
 use crate::dead_letter::Tally;
 use crate::ledger::call;
@@ -249,8 +250,11 @@ fn write_state(state: &State, layout: Layout, to: &mut dyn Write) -> io::Result<
     if may_retain {
         state.retention.put(&mut out);
     }
-    if !state.ledgers.is_empty() {
+    if !state.ledgers.is_empty() || state.is_held {
         codec::put_bytes(&mut out, &call::encode(&state.ledgers));
+    }
+    if state.is_held {
+        out.put_u8(1);
     }
     let head = out.split();
     out.put_u8(3);
@@ -377,6 +381,7 @@ fn read_3(shard: ShardId, mut input: Input<'_>) -> io::Result<(State, Bodies<'_>
             .and_then(|ledgers| call::decode(&ledgers))
             .map_err(malformed)?;
     }
+    state.is_held = head.first() == Some(&1);
     for _ in 0..input.uint()? {
         let mut description = input.bytes()?;
         let queue = parse_queue(shard, &mut description).map_err(malformed)?;
@@ -485,7 +490,7 @@ fn parse_queue(shard: ShardId, input: &mut Bytes) -> Result<Queue, Malformed> {
 }
 
 fn host(state: &mut State, queue: Queue, machine: &Bytes) -> Result<(), Malformed> {
-    let (config, _) = queues::config(state.level, &queue.arguments);
+    let (config, _) = state.config(&queue.arguments);
     let machine = Machine::decode(config, &mut &machine[..]).map_err(|_| Malformed)?;
     let hosted = Hosted {
         labels: Labels::of(&queue),

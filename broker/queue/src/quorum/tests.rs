@@ -7,6 +7,7 @@ mod dumped;
 mod held;
 mod members;
 mod reclaiming;
+mod restored;
 mod retained;
 
 use std::io::Cursor;

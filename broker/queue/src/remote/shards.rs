@@ -60,7 +60,6 @@ impl Shards {
         }))
     }
 
-    #[cfg(test)]
     pub(crate) fn group(&self, shard: ShardId) -> Option<Group> {
         Some(self.0.here.read().get(&shard)?.group.clone())
     }

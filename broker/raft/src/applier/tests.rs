@@ -34,6 +34,7 @@ fn opened_with(dir: &Path, log: Log, machine: impl StateMachine) -> Applier {
         log: Arc::new(Mutex::new(log)),
         shelf: Arc::new(Shelf::open(dir).expect("opens")),
         halt: Halt::default(),
+        barrier: Barrier::default(),
     };
     Applier::open(parts, Box::new(machine)).expect("opens")
 }

@@ -58,6 +58,7 @@ impl StoreBuilder<TypeConfig, Store, Applier, TempDir> for Fresh {
             log: Arc::clone(store.log()),
             shelf,
             halt: Halt::default(),
+            barrier: broker_runtime::cut::Barrier::default(),
         };
         let applier = Applier::open(parts, Box::new(Nothing)).expect("opens");
         Ok((dir, store, applier))

@@ -17,6 +17,8 @@ use super::super::types::{Entry, LogId, Vote, log_id, term};
 use super::Files;
 use super::record::{HEADER_BYTES, Kind, Record};
 
+mod kept;
+
 /// Payload bytes of one group kept in memory once they are on disk, and entries.
 const CACHED_BYTES_MAX: usize = 4 << 20;
 const CACHED_ENTRIES_MAX: u64 = 512;
@@ -33,6 +35,7 @@ pub(crate) struct Log {
     bytes: u64,
     /// Payload bytes of all entries that were added since the log was opened.
     added_bytes: u64,
+    kept: kept::Kept,
 }
 
 #[derive(Debug)]
@@ -87,9 +90,9 @@ impl Log {
         self.slots.iter().map(|slot| slot.log_id)
     }
 
-    /// Payload bytes of all live entries.
+    /// Payload bytes of the entries that Raft has not purged.
     pub(crate) fn bytes(&self) -> u64 {
-        self.bytes
+        self.bytes - self.kept.bytes
     }
 
     pub(crate) fn added_bytes(&self) -> u64 {
@@ -99,10 +102,10 @@ impl Log {
     /// The newest entry that must go for the log to have at most `bytes_max` bytes.
     pub(crate) fn excess(&self, bytes_max: u64) -> Option<u64> {
         let mut excess = self
-            .bytes
+            .bytes()
             .checked_sub(bytes_max)
             .filter(|bytes| *bytes > 0)?;
-        let last = self.slots.iter().find(|slot| {
+        let last = self.slots.iter().skip(self.kept.entries).find(|slot| {
             excess = excess.saturating_sub(slot.len as u64);
             excess == 0
         });
@@ -161,7 +164,7 @@ impl Log {
             .is_some_and(|last| last.log_id.index >= index)
         {
             if let Some(slot) = self.slots.pop_back() {
-                self.forget(&slot);
+                self.forget(&slot, self.slots.len() < self.kept.entries);
             }
         }
     }
@@ -177,13 +180,17 @@ impl Log {
             .is_some_and(|first| first.log_id.index <= upto.index)
         {
             if let Some(slot) = self.slots.pop_front() {
-                self.forget(&slot);
+                self.forget(&slot, self.kept.entries > 0);
             }
         }
         self.purged = Some(upto);
     }
 
-    fn forget(&mut self, slot: &Slot) {
+    fn forget(&mut self, slot: &Slot, was_kept: bool) {
+        if was_kept {
+            self.kept.entries -= 1;
+            self.kept.bytes -= slot.len as u64;
+        }
         self.bytes -= slot.len as u64;
         if slot.payload.is_some() {
             self.cached_bytes -= slot.len;

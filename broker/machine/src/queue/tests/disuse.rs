@@ -47,3 +47,16 @@ fn an_expired_queue_that_stays_says_so_again_at_intervals() {
     scene.machine.get(again, key(9), true, &mut scene.effects);
     scene.tick(again + 99).says("");
 }
+
+#[test]
+fn a_held_queue_and_its_messages_do_not_expire() {
+    let mut scene = Scene::new(Kind::Classic, |config| {
+        (config.expires_ms, config.is_held) = (Some(100), true);
+    });
+    scene.enqueue(0, Some(10), None);
+    scene.tick(NOW + 1_000).says("");
+    assert_eq!(scene.machine.next_deadline_ms(), None);
+    let (config, effects) = (Config::new(Kind::Classic), &mut scene.effects);
+    scene.machine.configure(NOW + 1_000, config, effects);
+    assert!(matches!(effects[..], [Effect::Died { position: 0, .. }]));
+}

@@ -95,6 +95,7 @@ impl Arriving {
         let letters = state.letters.iter().map(|died| died.position);
         let needed = state.machine.positions().chain(letters);
         self.copy.finish(needed, state.marks)?;
+        self.copy.inherit(&state.lives)?;
         self.state = Some(state);
         Ok(())
     }

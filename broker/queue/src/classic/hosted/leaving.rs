@@ -98,7 +98,8 @@ impl Hosted {
     /// Everything but the bodies.
     pub(in crate::classic) fn state(&self) -> Bytes {
         let letters = self.letters.iter().flat_map(|letters| letters.all());
-        state::encode(self.store.marks(), letters.collect(), &self.machine)
+        let (marks, lives) = (self.store.marks(), self.store.lives());
+        state::encode(marks, letters.collect(), &self.machine, &lives)
     }
 
     /// See [`Machine::pause`]. The end of the attempt ends the pause too.

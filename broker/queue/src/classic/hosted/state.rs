@@ -1,4 +1,5 @@
-//! The state of a moving queue as bytes: the marks of its store, its dead letters and its machine.
+//! The state of a moving queue as bytes: the marks of its store, its dead letters, its machine, and the lives
+//! of its log if a backup has seen it.
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use machine::queue::{Config, Machine, Version};
@@ -11,9 +12,10 @@ pub(super) struct State {
     pub(super) marks: Marks,
     pub(super) letters: Vec<Died>,
     pub(super) machine: Machine,
+    pub(super) lives: Vec<u8>,
 }
 
-pub(super) fn encode(marks: Marks, letters: Vec<Died>, machine: &Machine) -> Bytes {
+pub(super) fn encode(marks: Marks, letters: Vec<Died>, machine: &Machine, lives: &[u8]) -> Bytes {
     let mut out = BytesMut::new();
     for number in [marks.next, marks.delivered_to, marks.lost] {
         put_uint(&mut out, number);
@@ -26,6 +28,7 @@ pub(super) fn encode(marks: Marks, letters: Vec<Died>, machine: &Machine) -> Byt
     }
     let mut out = Vec::from(out);
     machine.encode(Version::Packed, &mut out);
+    out.extend_from_slice(lives);
     out.into()
 }
 
@@ -48,5 +51,6 @@ pub(super) fn decode(mut input: &[u8], config: Config) -> Result<State, Malforme
         marks,
         letters,
         machine: Machine::decode(config, &mut input).map_err(|_| Malformed)?,
+        lives: input.to_vec(),
     })
 }

@@ -36,7 +36,7 @@ impl Shard {
         }: Call,
         now_ms: i64,
     ) -> Option<Answer> {
-        self.with_ledger(id, |ledger, store| ledger.advance(store, now_ms))?;
+        self.advance_ledger(id, now_ms)?;
         match request {
             Request::Status => self.status(id).map(Answer::Status),
             Request::Receipt(key) => {

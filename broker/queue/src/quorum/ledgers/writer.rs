@@ -249,6 +249,7 @@ impl Writer {
             }
             let now = self.views.borrow().clone();
             if now.ledger.inbox.committed != view.ledger.inbox.committed
+                && !self.links.image().is_restore_held()
                 && trimmed.is_none_or(|at| at.elapsed() >= TRIM_INTERVAL)
             {
                 trimmed = Some(Instant::now());

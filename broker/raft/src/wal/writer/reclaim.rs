@@ -125,16 +125,20 @@ impl Writer {
         while let Some(oldest) = self.oldest_closed() {
             let logs = self.logs.read().clone();
             let mut held_from = self.active.sequence;
-            let mut state = Vec::new();
+            let (mut state, mut kept_bytes) = (Vec::new(), 0);
             for (group, log) in &logs {
                 let log = log.lock();
                 held_from = held_from.min(log.oldest_file().unwrap_or(held_from));
                 state.extend(log.state_records(*group));
+                kept_bytes += log.kept_bytes();
             }
             if held_from <= oldest {
                 let live_bytes = self.live_bytes_in(oldest);
                 let is_sparse = live_bytes <= self.config.file_bytes / SPARSE;
-                let is_due = is_sparse || self.files.read().len() > self.config.files_max;
+                // Entries that wait for the object store would be written again at each roll.
+                let kept_files = (2 * kept_bytes / self.config.file_bytes as u64) as usize;
+                let files_max = self.config.files_max.saturating_add(kept_files);
+                let is_due = is_sparse || self.files.read().len() > files_max;
                 if !is_due || !self.has_room(live_bytes + wanted_bytes) {
                     return Ok(());
                 }
