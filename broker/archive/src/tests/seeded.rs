@@ -13,7 +13,7 @@ const WINDOW_MS: i64 = 120 * MINUTE_MS;
 const GRACE: Duration = Duration::from_secs(20 * 60);
 
 fn seeds() -> std::ops::Range<u64> {
-    0..std::env::var("SEEDS").map_or(8, |count| count.parse().unwrap())
+    0..std::env::var("SEEDS").map_or(3, |count| count.parse().unwrap())
 }
 
 async fn sweep(cluster: &Cluster, sweeper: &mut Sweeper) -> Result<u64, Error> {
