@@ -113,6 +113,7 @@ pub struct Compaction {
     pub(crate) generation: u64,
     /// Part of the log that is new, 0 to 1.
     pub(crate) dirty_ratio: f64,
+    pub(crate) removes_tombstones: bool,
 }
 
 /// Segments written anew, not yet in their place.
@@ -146,6 +147,11 @@ impl Compaction {
     /// Part of the log that is new: what is to be compacted first has the largest.
     pub fn dirty_ratio(&self) -> f64 {
         self.dirty_ratio
+    }
+
+    /// Lets every tombstone stay that no newer record has replaced, however old it is.
+    pub fn keep_tombstones(&mut self) {
+        self.removes_tombstones = false;
     }
 
     /// Reads the new part, then writes everything anew that may have lost a record to it. `None` when

@@ -5,7 +5,7 @@ mod fetched;
 mod run;
 
 use std::{
-    ops::ControlFlow,
+    ops::{ControlFlow, Range},
     path::Path,
     sync::{
         Arc, Mutex, PoisonError, RwLock,
@@ -85,6 +85,24 @@ impl Reader {
     /// Bytes of all batches on disk.
     pub fn size_bytes(&self) -> u64 {
         self.shared.bytes.load(Ordering::Relaxed)
+    }
+
+    /// The bytes of the batches in `range`, as exactly as the sparse index tells.
+    ///
+    /// # Errors
+    /// [`Error::Io`].
+    pub fn bytes_between(&self, range: Range<Offset>) -> Result<u64, Error> {
+        let mut bytes = 0;
+        for segment in self.shared.snapshot() {
+            let end = self.shared.end_of(&segment);
+            let position = |offset: Offset| match offset {
+                _ if offset <= segment.base => Ok(0),
+                _ if offset >= end => Ok(segment.size()),
+                _ => segment.position_before(offset),
+            };
+            bytes += position(range.end)?.saturating_sub(position(range.start)?);
+        }
+        Ok(bytes)
     }
 
     /// How often compaction has replaced segments since the log was opened.

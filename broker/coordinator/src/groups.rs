@@ -117,6 +117,9 @@ impl Machine for Groups {
 
     fn sweep(&mut self, step: &mut Step<Self>) {
         let image = step.image();
+        if image.is_restore_held() {
+            return;
+        }
         let expiring = self
             .state
             .groups()

@@ -12,6 +12,7 @@ mod compacting;
 mod due;
 mod hosted;
 mod joining;
+mod keeping;
 mod lost;
 mod mailbox;
 mod news;
@@ -109,6 +110,10 @@ struct Driver {
     compact_at_ms: i64,
     /// Every log that is or was to be here was opened.
     opened_all: bool,
+    /// The latest cut of a backup that this driver has passed.
+    cut: u64,
+    /// The last sweep may have left records for the backup.
+    has_kept: bool,
 }
 
 /// Whatever ends the driver, nobody waits for it afterwards.
@@ -133,6 +138,8 @@ pub(super) fn start(context: Arc<Context>, mailbox: Mailbox, number: usize) -> s
         touched: BTreeSet::new(),
         watermarks_at_ms: i64::MAX,
         opened_all: true,
+        cut: 0,
+        has_kept: false,
     };
     threads::spawn(format!("partition-{number}"), move || driver.run())
 }
@@ -143,6 +150,7 @@ impl Driver {
     fn run(&mut self) {
         loop {
             let jobs = self.mailbox.take(self.next_look());
+            self.cut = self.context.proposals.metadata.barrier().pass();
             let now_ms = self.context.clock.now_ms();
             for job in jobs {
                 if let Job::Stop { done } = job {
@@ -226,6 +234,9 @@ impl Driver {
                 hosted.write(now_ms);
                 let _unheard = answer.send(());
             }),
+            Job::Pass { answer } => {
+                let _unheard = answer.send(self.cut);
+            }
             Job::DescribeProducers { partition, answer } => self.with(partition, |hosted| {
                 let _unheard = answer.send(hosted.local.machine().producers().active().collect());
             }),
@@ -287,6 +298,7 @@ impl Driver {
 
     fn with(&mut self, partition: TopicPartition, f: impl FnOnce(&mut Hosted)) {
         if let Some(hosted) = self.hosted.get_mut(&partition) {
+            hosted.note_cut(self.cut);
             f(hosted);
             self.touched.insert(partition);
         }
@@ -363,6 +375,7 @@ impl Driver {
                 continue;
             };
             self.mailbox.count_step();
+            hosted.note_cut(self.cut);
             hosted.write(now_ms);
             hosted.publish();
             round.gather(hosted);

@@ -23,6 +23,7 @@ use tokio::sync::{Semaphore, oneshot, watch};
 
 use super::{
     append::{Acks, Append, AppendError, Appended, Origin},
+    backup::Pins,
     blocking::Pool,
     driver::{Job, Mailbox},
     inspect::{Inspect, Inspector},
@@ -120,6 +121,7 @@ pub(super) struct Shared {
     pub suspected: AtomicBool,
     /// The start that guarded retention would have left at the last sweep.
     pub retention_due: AtomicI64,
+    pub pins: Pins,
     /// Held by the append that is being checked and handed over.
     pub turn: tokio::sync::Mutex<()>,
     pub key_versions: parking_lot::Mutex<KeyVersions>,
@@ -510,7 +512,7 @@ impl Handle {
         }
     }
 
-    fn noting<T>(&self, read: Result<T, ReadError>) -> Result<T, ReadError> {
+    pub(super) fn noting<T>(&self, read: Result<T, ReadError>) -> Result<T, ReadError> {
         if let Err(ReadError::Damaged { offset, .. }) = &read {
             self.suspect(*offset);
         }

@@ -15,6 +15,7 @@
 #![deny(clippy::unwrap_used, clippy::expect_used, clippy::indexing_slicing)]
 
 mod append;
+pub mod backup;
 mod blocking;
 mod cleaner;
 mod client_reads;
@@ -124,9 +125,12 @@ pub fn start(parts: Parts) -> std::io::Result<Partitions> {
         }
         Err(error) => tracing::error!(%error, "logs of no replica of this broker are left"),
     }
+    let drivers: Vec<Mailbox> = (0..config.drivers).map(|_| Mailbox::default()).collect();
+    let tuning = Arc::new(tuning::Tuning::new(&config));
     let roster = Roster::new(
         Pool::giving_way("log-reader", config.readers)?,
         Pool::new(config.readers),
+        backup::Host::new(drivers.clone(), tuning.clone()),
     );
     let metrics = metrics::Metrics::default();
     metrics.register(&telemetry, &roster, &metadata, directory.clone());
@@ -136,7 +140,7 @@ pub fn start(parts: Parts) -> std::io::Result<Partitions> {
     let sessions = peers::Sessions::new(this, &config, roster.clone(), throttles.clone());
     mesh.serve(Service::Replica, Arc::new(sessions.clone()));
     let tuner = Tuner {
-        tuning: Arc::new(tuning::Tuning::new(&config)),
+        tuning,
         cleaner: cleaner::Cleaner::start(config.cleaners, config.cleaner_keys_bytes_max)?,
     };
     let lender = peers::Lender {
@@ -190,9 +194,6 @@ pub fn start(parts: Parts) -> std::io::Result<Partitions> {
         )),
         config,
     });
-    let drivers: Vec<Mailbox> = (0..context.config.drivers)
-        .map(|_| Mailbox::default())
-        .collect();
     for (number, mailbox) in drivers.iter().enumerate() {
         driver::start(context.clone(), mailbox.clone(), number)?;
     }

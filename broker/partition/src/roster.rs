@@ -22,11 +22,12 @@ use parking_lot::RwLock;
 use tokio::sync::watch;
 
 use super::{
-    Config, Handle, Pool,
+    Config, Handle, Pool, backup,
     driver::{Job, Mailbox},
     early::{Early, Refused},
     peers::Throttles,
     settings::Settings,
+    tuning::Tuning,
 };
 
 /// The replicas of this broker. Cheap to clone.
@@ -41,25 +42,33 @@ struct Inner {
     changes: watch::Sender<u64>,
     readers: Pool,
     lenders: Pool,
+    backup: backup::Host,
 }
 
 impl Default for Roster {
     /// A broker without replicas.
     fn default() -> Self {
-        let readers = Pool::new(Config::default().readers);
-        Self::new(readers.clone(), readers)
+        let config = Config::default();
+        let readers = Pool::new(config.readers);
+        let backup = backup::Host::new(Vec::new(), Arc::new(Tuning::new(&config)));
+        Self::new(readers.clone(), readers, backup)
     }
 }
 
 impl Roster {
-    pub(super) fn new(readers: Pool, lenders: Pool) -> Self {
+    pub(super) fn new(readers: Pool, lenders: Pool, backup: backup::Host) -> Self {
         Self(Arc::new(Inner {
             replicas: RwLock::default(),
             early: Early::default(),
             changes: watch::channel(0).0,
             readers,
             lenders,
+            backup,
         }))
+    }
+
+    pub(super) fn backup(&self) -> &backup::Host {
+        &self.0.backup
     }
 
     /// Where logs are read for clients that may have to wait for the disk.

@@ -19,6 +19,9 @@ use prometheus_client::metrics::gauge::Gauge;
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 /// A shortage ends after this many looks in a row at or above the limit, although the margin is not reached.
 const LOOKS_ABOVE_MAX: u8 = 5;
+/// The disk is tight within this part of its size above the limit, but at most within this multiple of the limit.
+const TIGHT_PART: u64 = 10;
+const TIGHT_FACTOR_MAX: u64 = 32;
 
 /// Cheap to clone. The disk is watched until the last clone is gone.
 #[derive(Clone, Debug)]
@@ -30,6 +33,7 @@ struct Inner {
     /// The last looks in a row that found at least the limit free.
     looks_above: AtomicU8,
     exhausted: AtomicBool,
+    tight: AtomicBool,
     free_bytes_min: u64,
     schedule: Arc<CheckSchedule>,
     refuses: Gauge,
@@ -50,6 +54,7 @@ impl Space {
             short: AtomicBool::new(false),
             looks_above: AtomicU8::new(0),
             exhausted: AtomicBool::new(false),
+            tight: AtomicBool::new(false),
             free_bytes_min,
             schedule: Arc::default(),
             refuses,
@@ -75,6 +80,11 @@ impl Space {
     /// Less than an eighth of the limit is free: records that are due wait too.
     pub(super) fn is_exhausted(&self) -> bool {
         self.0.exhausted.load(Ordering::Relaxed)
+    }
+
+    /// Producers will soon be refused, so no record is kept only for a backup.
+    pub(super) fn is_tight(&self) -> bool {
+        self.0.tight.load(Ordering::Relaxed)
     }
 
     /// What producers are told.
@@ -111,6 +121,8 @@ impl Inner {
         };
         let exhausted = disk.free_bytes < self.free_bytes_min / 8;
         self.exhausted.store(exhausted, Ordering::Relaxed);
+        let tight = is_tight(disk, self.free_bytes_min);
+        self.tight.store(tight, Ordering::Relaxed);
         let was = self.short.load(Ordering::Relaxed);
         let mut looks_above = self.looks_above.load(Ordering::Relaxed);
         let short = is_short(was, &mut looks_above, disk.free_bytes, self.free_bytes_min);
@@ -133,6 +145,12 @@ impl Inner {
     }
 }
 
+fn is_tight(disk: Disk, free_bytes_min: u64) -> bool {
+    let margin_max = free_bytes_min.saturating_mul(TIGHT_FACTOR_MAX);
+    let margin = margin_max.min(disk.total_bytes / TIGHT_PART);
+    disk.free_bytes < free_bytes_min.saturating_add(margin)
+}
+
 /// A shortage ends an eighth above the limit, so that it does not flutter. Within that margin it ends after a few looks,
 /// because no more space may ever become free.
 fn is_short(was: bool, looks_above: &mut u8, free_bytes: u64, free_bytes_min: u64) -> bool {
@@ -148,6 +166,19 @@ fn is_short(was: bool, looks_above: &mut u8, free_bytes: u64, free_bytes_min: u6
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_disk_is_tight_before_producers_are_refused() {
+        let tight = |total_bytes, free_bytes| {
+            let disk = Disk {
+                total_bytes,
+                free_bytes,
+            };
+            is_tight(disk, 10)
+        };
+        assert_eq!([tight(1000, 109), tight(1000, 110)], [true, false]);
+        assert_eq!([tight(9000, 329), tight(9000, 330)], [true, false]);
+    }
 
     #[test]
     fn shortage_begins_below_the_limit_and_ends_an_eighth_above_it() {

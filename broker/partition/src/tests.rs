@@ -1,6 +1,7 @@
 //! Brokers in this process, over real sockets and files, with one metadata image for all.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::indexing_slicing)]
 
+mod backup;
 mod compacted;
 mod delayed;
 mod lone;
@@ -48,7 +49,11 @@ impl Cluster {
     }
 
     async fn start_with(n: i32, config: Config) -> Self {
-        let metadata = metadata::Handle::in_memory(BrokerId(1), Image::genesis());
+        Self::start_on(Image::genesis(), n, config).await
+    }
+
+    async fn start_on(image: Image, n: i32, config: Config) -> Self {
+        let metadata = metadata::Handle::in_memory(BrokerId(1), image);
         let mut cluster = Self {
             metadata,
             brokers: BTreeMap::new(),

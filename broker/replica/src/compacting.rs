@@ -22,12 +22,25 @@ impl Local {
         now_ms: i64,
         wall_ms: i64,
     ) -> Result<Option<CompactionTask>, Error> {
+        self.begin_compaction_below(Offset(i64::MAX), now_ms, wall_ms)
+    }
+
+    /// As [`Self::begin_compaction`], but no record from `kept` on is touched.
+    ///
+    /// # Errors
+    /// As [`commitlog::Log::begin_compaction`].
+    pub fn begin_compaction_below(
+        &mut self,
+        kept: Offset,
+        now_ms: i64,
+        wall_ms: i64,
+    ) -> Result<Option<CompactionTask>, Error> {
         // A replica that copies the log needs every delayed record that was handed over.
         if self.fault.is_some() || self.hidden_upto() > self.log.start_offset() {
             return Ok(None);
         }
         // Neither a delayed record nor one of an open transaction may replace a readable record.
-        let upto = self.last_stable_offset();
+        let upto = self.last_stable_offset().min(kept);
         self.log.roll_if_due(now_ms)?;
         let membership = self.machine.membership();
         let compaction = self.log.begin_compaction(upto, wall_ms)?;

@@ -72,7 +72,7 @@ impl Local {
         }
     }
 
-    fn copy(
+    pub(crate) fn copy(
         &mut self,
         runs: Vec<Bytes>,
         high_watermark: Offset,

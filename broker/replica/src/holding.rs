@@ -135,6 +135,13 @@ impl Holding {
         self.wake_ms
     }
 
+    /// No release below `end` can be undone any more.
+    pub(crate) fn settle(&mut self, end: Offset) {
+        if let Some(held) = &mut self.held {
+            held.waiting.settle(end);
+        }
+    }
+
     /// What lies here and behind has to stay.
     pub(crate) fn oldest(&self) -> Option<Offset> {
         let held = self.held.as_ref()?;
@@ -379,10 +386,7 @@ impl Local {
             return effects;
         }
         self.holding.wake_ms = None;
-        let settled = self.settled();
-        if let Some(held) = &mut self.holding.held {
-            held.waiting.settle(settled);
-        }
+        self.holding.settle(self.settled());
         let mut left = GO_BYTES_MAX;
         for _ in 0..BATCHES_MAX {
             if !self.machine.is_leading() || self.fault.is_some() {

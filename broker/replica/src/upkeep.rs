@@ -15,13 +15,17 @@ impl Local {
         self.sweep_below(Offset(i64::MAX), now_ms, wall_ms, producers_since_ms);
     }
 
-    /// The start that retention would leave now.
+    /// The start that retention would leave now, if it deleted no record from `kept` on.
     ///
     /// # Errors
     /// A segment cannot be read.
-    pub fn start_after_retention(&self, wall_ms: i64) -> Result<Offset, commitlog::Error> {
+    pub fn start_after_retention(
+        &self,
+        kept: Offset,
+        wall_ms: i64,
+    ) -> Result<Offset, commitlog::Error> {
         self.log
-            .start_after_retention(wall_ms, self.deletable_end())
+            .start_after_retention(wall_ms, self.deletable_end().min(kept))
     }
 
     /// As [`Self::sweep`], but retention deletes no record from `kept` on.

@@ -2,7 +2,7 @@
 
 use broker_coordinator::runtime::{Machine, Step, Ticket, Unreadable};
 use broker_coordinator_machine::txn::{
-    Command, Config, Error, Output, Reply, State, TransactionalId,
+    Command, Config, Error, Output, Reply, State, Status, TransactionalId,
 };
 use model::batch::Record;
 use model::batch::txn::{Marker, Producer};
@@ -55,6 +55,7 @@ impl Machine for Coordinator {
 
     fn lead(&mut self, step: &mut Step<Self>) {
         self.state.lead();
+        self.abort_restored(step);
         self.carry_out(step);
     }
 
@@ -79,12 +80,32 @@ impl Machine for Coordinator {
     }
 
     fn sweep(&mut self, step: &mut Step<Self>) {
-        self.state.expire(step.now_ms());
-        self.carry_out(step);
+        if !step.image().is_restore_held() {
+            self.state.expire(step.now_ms());
+            self.carry_out(step);
+        }
     }
 }
 
 impl Coordinator {
+    /// Aborts the open transactions that a restored cluster has from its parent. Their later records are lost, and they
+    /// would hold back readers until their timeouts.
+    fn abort_restored(&mut self, step: &mut Step<Self>) {
+        let image = step.image();
+        let Some(restore) = &image.restore.cluster else {
+            return;
+        };
+        let founded_ms = image.origin.map_or(i64::MIN, |origin| origin.at_ms);
+        let restored_ms = founded_ms.max(restore.source.point.time_ms);
+        let all = self.state.all();
+        let open = all.filter(|(_, of)| of.status == Status::Ongoing && of.start_ms <= restored_ms);
+        let open: Vec<_> = open.map(|(id, of)| (id, of.start_ms)).collect();
+        for (id, start_ms) in open {
+            let abort = Command::Abort { start_ms };
+            self.state.run(&id, step.ticket(), abort, step.now_ms());
+        }
+    }
+
     fn carry_out(&mut self, step: &mut Step<Self>) {
         for output in self.state.outputs() {
             match output {

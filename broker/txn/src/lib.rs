@@ -9,6 +9,7 @@
 //! ```
 #![deny(unsafe_code)]
 
+mod commits;
 mod config;
 mod coordinator;
 mod frame;
@@ -29,6 +30,7 @@ use broker_peer::Mesh;
 use broker_runtime::telemetry::Telemetry;
 use model::BrokerId;
 
+pub use commits::Commits;
 pub use coordinator::TOPIC;
 pub use markers::{MarkerError, Markers};
 

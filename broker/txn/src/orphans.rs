@@ -1,7 +1,7 @@
 //! Aborts the transactions that a forced recovery has left open in a partition, and unknown to their coordinator.
 //!
 //! No marker would ever end them, so they would hold back every reader of committed records. A cluster that has had no
-//! forced recovery does none of this work.
+//! forced recovery, and no restore with logs behind, does none of this work.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -39,7 +39,9 @@ pub(crate) async fn abort(
     timeout_max: Duration,
 ) {
     let mut images = metadata.watch();
-    if images.wait_for(|image| image.recoveries > 0).await.is_err() {
+    let may_have_orphans =
+        |image: &Arc<Image>| image.recoveries > 0 || image.is_restored_with_logs_behind();
+    if images.wait_for(may_have_orphans).await.is_err() {
         return;
     }
     let mut orphaned_since = BTreeMap::<Key, Instant>::new();

@@ -97,7 +97,7 @@ impl Rewrite<'_> {
             .map_err(Error::io("inflate records of", segment.path()))?;
         let tombstones_go = header
             .delete_horizon_ms()
-            .is_some_and(|at| at <= self.task.now_ms);
+            .is_some_and(|at| self.task.removes_tombstones && at <= self.task.now_ms);
         let kept = Kept::of(header, &payload, |record| {
             !is_aborted && self.stays(record, tombstones_go)
         })?;

@@ -71,6 +71,7 @@ impl Log {
             now_ms,
             generation: self.shared().lock_synced().generation,
             dirty_ratio,
+            removes_tombstones: true,
         }))
     }
 

@@ -46,9 +46,14 @@ impl Hosted {
         if self.compacting.stop.is_some() || self.uncleanable {
             return;
         }
-        match self.local.begin_compaction(now_ms, clock::wall_ms()) {
+        let (kept, wall_ms) = (self.first_needed(), clock::wall_ms());
+        match self.local.begin_compaction_below(kept, now_ms, wall_ms) {
             Ok(None) => {}
-            Ok(Some(task)) => {
+            Ok(Some(mut task)) => {
+                if self.context.is_restore_held() {
+                    task.compaction.keep_tombstones();
+                    task.removes_markers = false;
+                }
                 let stop = Arc::new(AtomicBool::new(false));
                 self.compacting.stop = Some(stop.clone());
                 self.context.cleaner.run(Pending {
@@ -80,7 +85,10 @@ impl Hosted {
                     "rewrite the aborted transactions of",
                     self.local.directory(),
                 )) {
-                    Ok(()) => self.local.log_mut().finish_compaction(done),
+                    Ok(()) => {
+                        let log = self.local.log_mut();
+                        self.shared.pins.rewrite(|| log.finish_compaction(done))
+                    }
                     Err(error) => return self.not_compacted(&error),
                 }
             }

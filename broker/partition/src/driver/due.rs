@@ -31,6 +31,7 @@ impl Driver {
             self.deadlines.pop_first();
             if let Some(hosted) = self.hosted.get_mut(&partition) {
                 hosted.deadline_ms = None;
+                hosted.note_cut(self.cut);
                 hosted.tick(now_ms);
                 self.touched.insert(partition);
             }
@@ -44,11 +45,14 @@ impl Driver {
                 tracing::warn!(%error, "high watermarks are written down later");
             }
         }
-        if now_ms >= self.sweep_at_ms {
+        // What was kept for the backup must not fill the disk until the next sweep.
+        if now_ms >= self.sweep_at_ms || (self.has_kept && !self.context.keeps_for_backup()) {
+            self.has_kept = self.context.keeps_for_backup();
             self.sweep_at_ms = now_ms.saturating_add(self.context.config.sweep_ms);
             let mut round = Round::default();
             for hosted in self.hosted.values_mut() {
                 self.mailbox.count_step();
+                hosted.note_cut(self.cut);
                 hosted.sweep(now_ms, None);
                 hosted.scrub(now_ms);
                 round.gather(hosted);

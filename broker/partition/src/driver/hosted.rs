@@ -46,6 +46,8 @@ pub(super) struct Hosted {
     pub(super) shown_open: machine::replica::transactions::OpenByProducer,
     /// In the driver's set of deadlines.
     pub(super) deadline_ms: Option<i64>,
+    /// The latest cut for which the driver has noted this replica.
+    pub(super) cut: u64,
 }
 
 pub(super) struct Waiter {
@@ -82,6 +84,9 @@ impl Hosted {
         if was_leading && machine.is_leading() {
             let after = machine.membership().in_sync.len();
             self.context.metrics.in_sync_changed(before, after);
+        } else if machine.is_leading() && self.context.keeps_for_backup() {
+            // A follower compacts records that the store may lack.
+            self.compacting.stop();
         }
         self.publish();
         self.context.sessions.role_changed(self.partition);
@@ -187,11 +192,15 @@ impl Hosted {
         now_ms: i64,
         done: oneshot::Sender<bool>,
     ) {
-        if !matches!(answer, Answer::Records { .. }) {
+        let truncates = !matches!(answer, Answer::Records { .. });
+        if truncates {
             // It reads what is to be cut.
             self.compacting.stop();
         }
         let (used, effects) = self.local.fetched(epoch, answer, now_ms);
+        if truncates {
+            self.shared.pins.truncated(self.local.log().end_offset());
+        }
         self.act(effects);
         self.news.applied.push((done, used));
     }
@@ -234,21 +243,25 @@ impl Hosted {
     pub(super) fn sweep(&mut self, now_ms: i64, released: Option<Offset>) {
         let wall_ms = clock::wall_ms();
         let start = self.shared.reader.start_offset();
-        let expired_ms = wall_ms - self.context.tuning.producers_expire_ms();
+        let expired_ms = self.context.producers_since_ms(wall_ms);
+        let needed = match self.context.is_restore_held() {
+            true => start,
+            false => self.first_needed(),
+        };
         // A full disk takes no dead letters, and retention may be the only way to free it.
         let is_guarded =
             self.shared.settings.load().is_retention_guarded && !self.context.space.is_exhausted();
         let due = if is_guarded {
-            let kept = released.unwrap_or(start);
+            let kept = released.unwrap_or(start).min(needed);
             self.local.sweep_below(kept, now_ms, wall_ms, expired_ms);
             self.local
-                .start_after_retention(wall_ms)
+                .start_after_retention(needed, wall_ms)
                 .unwrap_or_else(|error| {
                     tracing::error!(partition = %self.partition, %error, "retention failed");
                     start
                 })
         } else {
-            self.local.sweep(now_ms, wall_ms, expired_ms);
+            self.local.sweep_below(needed, now_ms, wall_ms, expired_ms);
             start
         };
         self.shared

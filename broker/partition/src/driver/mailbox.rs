@@ -62,6 +62,8 @@ pub(crate) enum Job {
         partition: TopicPartition,
         answer: oneshot::Sender<()>,
     },
+    /// Answered with the number of the cut under which the driver works.
+    Pass { answer: oneshot::Sender<u64> },
     DescribeProducers {
         partition: TopicPartition,
         answer: oneshot::Sender<Vec<ActiveProducer>>,

@@ -17,7 +17,9 @@ use super::{
     Context, Mailbox, compacting::Compacting, hosted::Hosted, news::News, scrubbing::Scrubbing,
 };
 use crate::{
-    PARTITIONS, clock,
+    PARTITIONS,
+    backup::Pins,
+    clock,
     handle::{Progress, Role, Shared, Snapshot},
     nearby::Nearby,
     settings::Settings,
@@ -58,7 +60,7 @@ impl Hosted {
         }
         .open()?;
         // While nobody looked some may have become too old.
-        local.expire_producers(clock::wall_ms() - context.tuning.producers_expire_ms());
+        local.expire_producers(context.producers_since_ms(clock::wall_ms()));
         local.delay_delivery(settings.delay(), clock::wall_ms());
         let shared = Arc::new(Shared {
             partition,
@@ -88,6 +90,7 @@ impl Hosted {
             nearby: Nearby::default(),
             suspected: AtomicBool::new(false),
             retention_due: 0.into(),
+            pins: Pins::default(),
             space: context.space.clone(),
             key_versions: parking_lot::Mutex::default(),
             turn: tokio::sync::Mutex::default(),
@@ -113,6 +116,7 @@ impl Hosted {
             uncleanable: false,
             shown_open: Default::default(),
             deadline_ms: None,
+            cut: 0,
         })
     }
 }

@@ -1,0 +1,166 @@
+//! Writes the slabs of one partition: one more behind those of its manifest, or all of the log as a base.
+
+use std::ops::Range;
+
+use archive::{Slab, Slabs, Store};
+use broker_partition::backup::Excerpt;
+use broker_runtime::clock;
+use machine::replica::producers::Producers;
+use model::Offset;
+use model::batch::Batch;
+use model::batch::txn::Marker;
+
+use super::chunks::{Chunks, Preceded, Stop};
+use super::footer::Extra;
+use super::resume::History;
+use crate::source::{Error, SLAB_BYTES};
+
+/// A block is read with one request. One batch may make it larger.
+const BLOCK_BYTES: usize = 4 << 20;
+
+pub(super) struct Job<'a> {
+    pub(super) log: Excerpt,
+    pub(super) to: &'a Slabs,
+    pub(super) store: &'a Store,
+    pub(super) producers_expire_ms: i64,
+}
+
+impl Job<'_> {
+    /// All slabs of the next manifest. They may go beyond `wanted`: the present ends are always ends of batches, and
+    /// compaction has not passed them.
+    pub(super) async fn run(
+        mut self,
+        before: &[Slab],
+        wanted: Offset,
+    ) -> Result<Option<Vec<Slab>>, Error> {
+        let (epochs, start) = self.log.epochs()?;
+        let history = History { epochs, start };
+        let commitment = self.log.commitment()?;
+        if !commitment.is_settled || wanted <= start {
+            return Ok(None);
+        }
+        if self.log.noted().is_compacted {
+            return self.whole(&history, commitment.high_watermark).await;
+        }
+        let kept = history.matching(before, commitment.high_watermark);
+        let stable_end = commitment.stable_end;
+        match self.extended(&history, kept, (wanted, stable_end)).await {
+            Ok(slabs) => Ok((slabs != before && !slabs.is_empty()).then_some(slabs)),
+            // The topic was compacted once.
+            Err(Stop::Compacted) => self.whole(&history, stable_end).await,
+            Err(Stop::Failed(error)) => Err(error),
+        }
+    }
+
+    async fn whole(&mut self, history: &History, end: Offset) -> Result<Option<Vec<Slab>>, Error> {
+        let range = history.start..end;
+        let slabs = self.all(history, range, Preceded::ByNothing).await?;
+        Ok((!slabs.is_empty()).then_some(slabs))
+    }
+
+    async fn extended(
+        &mut self,
+        history: &History,
+        mut kept: Vec<Slab>,
+        (wanted, stable_end): (Offset, Offset),
+    ) -> Result<Vec<Slab>, Stop> {
+        if let Some(first) = kept.first().filter(|first| first.from > history.start.0) {
+            // This leader has records that its predecessor had deleted.
+            let range = history.start..Offset(first.from);
+            let older = self.all(history, range, Preceded::ByOlderReads).await?;
+            return Ok([older, kept].concat());
+        }
+        let end_of = |slabs: &[Slab]| slabs.last().map_or(history.start, |last| Offset(last.to));
+        if end_of(&kept) >= wanted.min(stable_end) {
+            return Ok(kept);
+        }
+        let mut producers = self.producers_after(&mut kept).await?;
+        let from = end_of(&kept);
+        self.log.keep_from(from);
+        let range = from..stable_end;
+        let slab = self.slab(history, range, Preceded::ByOlderReads, &mut producers);
+        kept.push(slab.await?);
+        Ok(kept)
+    }
+
+    /// Drops last slabs whose footers cannot be used. The local log still has their records.
+    async fn producers_after(&self, slabs: &mut Vec<Slab>) -> Result<Producers, Error> {
+        while let Some(last) = slabs.last() {
+            let extra = match self.store.footer(last).await {
+                Ok(footer) => Extra::decode(footer.extra),
+                Err(error) if error.is_damage() => None,
+                Err(error) => return Err(error.into()),
+            };
+            if let Some(extra) = extra {
+                return Ok(extra.producers);
+            }
+            tracing::warn!(object = %last.object, "a slab is missing or damaged, and is written again");
+            slabs.pop();
+        }
+        Ok(Producers::default())
+    }
+
+    /// Slabs for all of a range that begins at the log's start.
+    async fn all(
+        &mut self,
+        history: &History,
+        mut range: Range<Offset>,
+        preceded: Preceded,
+    ) -> Result<Vec<Slab>, Stop> {
+        self.log.keep_from(range.start);
+        self.to.allow_for(self.log.size_bytes(range.clone()).await?);
+        let (mut slabs, mut producers) = (Vec::new(), Producers::default());
+        while !range.is_empty() {
+            let slab = self.slab(history, range.clone(), preceded, &mut producers);
+            let slab = slab.await?;
+            range.start = Offset(slab.to);
+            slabs.push(slab);
+        }
+        Ok(slabs)
+    }
+
+    /// One slab from the start of `range`. A short rest goes into it too.
+    async fn slab(
+        &self,
+        history: &History,
+        range: Range<Offset>,
+        preceded: Preceded,
+        producers: &mut Producers,
+    ) -> Result<Slab, Stop> {
+        let from = range.start;
+        let is_last = self.log.size_bytes(range.clone()).await? <= SLAB_BYTES + SLAB_BYTES / 2;
+        let mut chunks = Chunks::new(&self.log, range, preceded, BLOCK_BYTES);
+        let mut writer = self.to.begin();
+        while !chunks.is_done() && (is_last || writer.bytes() < SLAB_BYTES) {
+            let (chunk, batches) = chunks.next().await?;
+            observe(producers, &batches);
+            writer.put(chunk).await?;
+        }
+        let to = chunks.position();
+        producers.expire(clock::wall_ms().saturating_sub(self.producers_expire_ms));
+        let begun = history.epochs.partition_point(|(_, first)| *first <= from);
+        let epochs = history.epochs.iter().skip(begun.saturating_sub(1));
+        let epochs = epochs.take_while(|(_, first)| *first < to);
+        let epochs = epochs.map(|(epoch, first)| (*epoch, from.max(*first)));
+        let extra = Extra {
+            epochs: epochs.collect(),
+            is_stable: to <= self.log.commitment()?.stable_end,
+            aborted: self.log.aborted(from..to).await?,
+            producers: producers.clone(),
+        };
+        let epoch = history.epoch_before(to.0)?;
+        Ok(writer.finish(epoch, extra.encode()).await?)
+    }
+}
+
+fn observe(producers: &mut Producers, batches: &[Batch]) {
+    for batch in batches {
+        match Marker::of(batch) {
+            Some(marker) => producers.observe_marker(&batch.header, marker),
+            None => producers.observe(&batch.header),
+        }
+    }
+    let transactions = producers.transactions_mut();
+    transactions.settle(Offset(i64::MAX));
+    transactions.take_aborts();
+}
