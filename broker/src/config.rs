@@ -22,6 +22,9 @@ pub struct Config {
     pub raft: broker_raft::Config,
     pub queue: broker_queue::Config,
     pub security: broker_auth::Settings,
+    pub backup: broker_backup::Settings,
+    /// Set if a new cluster is to be restored from a backup.
+    pub restore: Option<broker_backup::restore::Settings>,
     /// Writes manifests for the console. The binary sets it, because the broker does not know the resources.
     pub manifests: Option<Arc<dyn api::manifest::Manifests>>,
     /// Set for a broker that is configured by the variables of a container.
@@ -143,6 +146,8 @@ impl Config {
                     queue.move_bytes_per_second,
                 )?,
             },
+            backup: broker_backup::Settings::read(&base.settings)?,
+            restore: broker_backup::restore::Settings::of(&base)?,
             manifests: None,
             container: None,
             base,

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! sockets -> certificates -> admin probes -> data directory -> mesh: vets it -> raft groups -> metadata: registers
-//!         -> partitions -> coordinators -> queues -> fronts: is let in once it has caught up
+//!         -> restore, in a new cluster -> partitions -> coordinators -> queues -> fronts: is let in once it has caught up
 //! ```
 
 use std::sync::Arc;
@@ -39,6 +39,7 @@ mod life;
 mod metrics;
 mod peer_tls;
 mod reconfigure;
+mod restore;
 mod serving;
 mod sockets;
 
@@ -167,6 +168,7 @@ impl Node {
         );
         opening.connect(mesh.clone());
         let groups = Groups::new(storage, config.raft.clone(), mesh.clone());
+        broker_backup::Backups::prepare(&config.backup, &groups);
         let recovery = Recoverer::start(
             &config.cluster_id,
             mesh.clone(),
@@ -212,6 +214,7 @@ impl Node {
                 listeners,
                 stop: stop.clone(),
             };
+            restore::announce(&parts);
             let (serving, witness) = (Arc::clone(&serving), Arc::clone(&witness));
             let registering = Registration::register(
                 metadata.clone(),
@@ -232,7 +235,9 @@ impl Node {
                     epoch: registration.epoch(),
                 };
                 advertising.begin().await;
-                let (started, bootstrap) = match Serving::start(parts, sockets) {
+                let restores = restore::await_opening(&parts, registration.epoch()).await;
+                let started = restores.and_then(|of| Serving::start(parts, &of, sockets));
+                let (started, bootstrap) = match started {
                     Ok(started) => started,
                     Err(error) => return error,
                 };

@@ -66,6 +66,13 @@
 //! | `POST /v1/rebalance` | [`RebalanceRequest`] | [`RebalancePlan`] |
 //! | `DELETE /v1/rebalance` | | 204; idempotent |
 //! | `POST /v1/recovery` | [`RecoveryRequest`] | [`RecoveryReport`]; answers without a quorum; 409 while a majority answers |
+//! | `GET /v1/backup` | | [`BackupStatus`] |
+//! | `POST /v1/backup/timeline` | | 204; the next point begins a new timeline |
+//! | `GET`, `PUT`, `DELETE /v1/backups/{name}` | [`NamedBackupSpec`] | [`NamedBackup`]; 204 |
+//! | `GET /v1/restore` | | [`ClusterRestore`]; answers before the broker serves |
+//! | `POST /v1/restore/finish` | | [`ClusterRestore`]; ends the hold; idempotent |
+//! | `GET /v1/restores` | | `[`[`RestoreJob`]`]` |
+//! | `GET`, `PUT`, `DELETE /v1/restores/{id}?dry_run` | [`RestoreSpec`] | [`RestoreJob`]; starts a job once for each id, or cancels it |
 //! | `GET /v1/security` | | [`Security`] of the broker that answers |
 //! | `GET /v1/listeners` | | `[`[`Advertised`]`]` of brokers with TLS, SASL or several Kafka listeners |
 //! | `GET /v1/users` | | `[`[`User`]`]` |
@@ -115,6 +122,7 @@
 
 mod access;
 mod acl;
+mod backup;
 mod browse;
 mod changes;
 mod cluster;
@@ -139,6 +147,7 @@ mod quota;
 mod rebalance;
 mod recovery;
 mod restart;
+mod restore;
 mod route;
 mod salvage;
 mod schema;
@@ -153,6 +162,10 @@ mod vhost;
 
 pub use access::{AccessKind, AccessQuery, AccessReport, AccessRight, AccessVerdict};
 pub use acl::{ACL_CHANGES_MAX, AclBinding, AclFilter, AclPattern};
+pub use backup::{
+    BackupGap, BackupPoint, BackupState, BackupStatus, NamedBackup, NamedBackupSpec,
+    NamedBackupState,
+};
 pub use browse::{Browse, BrowseFrom, Browsed, Payload};
 pub use changes::{CHANGES_TIMEOUT_MS_MAX, Changes};
 pub use cluster::{
@@ -204,6 +217,9 @@ pub use recovery::{
 };
 pub use restart::{
     Drain, PERMIT_TTL_MS_MAX, Permit, PermitRelease, PermitRequest, QuorumGroup, Verdict,
+};
+pub use restore::{
+    ClusterRestore, RestoreJob, RestoreKind, RestorePhase, RestoreSpec, RestoreState, RestoredPoint,
 };
 pub use route::{RouteCheck, RouteStep, RouteTest, RouteTrace};
 pub use salvage::{DamagedRange, SalvageOutcome, Salvaged};

@@ -37,6 +37,7 @@ const KNOWN: &[&str] = &[
     "x-queue-type",
     "x-queue-version",
     "x-quorum-initial-group-size",
+    "x-restored-from",
     "x-retain",
     "x-retain-bytes",
     "x-schema-check",

@@ -21,6 +21,7 @@ use crate::admin::{
 use crate::http::{self, InvalidTls, Trust};
 
 mod access;
+mod backup;
 mod cluster;
 mod contract;
 mod details;
@@ -31,6 +32,7 @@ mod message;
 mod owner;
 mod rebalance;
 mod recovery;
+mod restore;
 mod security;
 mod shard;
 #[cfg(test)]

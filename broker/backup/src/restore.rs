@@ -21,6 +21,7 @@ mod settings;
 mod trouble;
 mod view;
 
+use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
@@ -34,6 +35,7 @@ use broker_queue::Queues;
 use broker_raft::Groups;
 use futures::future::BoxFuture;
 use machine::metadata::image::Image;
+use machine::metadata::restore::LEVEL;
 use machine::metadata::restore::cluster::Request;
 use model::BrokerId;
 use tokio::sync::Mutex;
@@ -47,6 +49,7 @@ pub use trouble::Refused;
 use trouble::Trouble;
 
 const NARRATION_INTERVAL: Duration = Duration::from_millis(500);
+const OVERTAKEN: &str = "nothing is restored, because a broker without the millrace.restore keys has served and the cluster is no longer empty; empty the data directories of all brokers, give all of them the keys, and start them";
 
 /// What the restores of a broker stand on.
 pub struct Parts {
@@ -83,6 +86,11 @@ struct Inner {
 }
 
 impl Restores {
+    /// Tells the other brokers of the keys until [`Self::start`], so that none without them serves meanwhile.
+    pub fn announce(settings: &Settings, mesh: &Mesh) {
+        Board::new(-1, Some(settings.keys())).serve(mesh);
+    }
+
     /// Answers the other brokers from now on. The broker has registered.
     pub fn start(parts: Parts) -> Self {
         let image = parts.metadata.image();
@@ -106,8 +114,19 @@ impl Restores {
     }
 
     /// Returns when this broker may serve: at once in most clusters, and otherwise when the restored cluster opens.
-    pub fn await_opening<'a>(&'a self, groups: &'a Groups) -> BoxFuture<'a, ()> {
+    ///
+    /// # Errors
+    /// The cluster got other data while this broker waited for its restore.
+    pub fn await_opening<'a>(&'a self, groups: &'a Groups) -> BoxFuture<'a, Result<(), String>> {
         Box::pin(async move {
+            if self.0.settings.is_none() {
+                self.await_keyed_peers().await;
+            }
+            // An image from before this life may be blank only because it is old.
+            let first = self.0.metadata.image();
+            let own = first.brokers.get(&self.this());
+            let is_current = own.is_some_and(|own| own.epoch == self.0.epoch);
+            drop(first);
             if self.is_pending() {
                 let (mut images, has_keys) = (self.0.metadata.watch(), self.0.settings.is_some());
                 let opened = async { drop(images.wait_for(|of| !holds_back(of, has_keys)).await) };
@@ -116,6 +135,10 @@ impl Restores {
                     _ = async { tokio::join!(self.restore(groups), self.narrate()) } => {}
                 }
                 *self.0.waiting.lock() = None;
+                let image = self.0.metadata.image();
+                if is_current && !image.is_blank() && image.restore.cluster.is_none() {
+                    return Err(OVERTAKEN.to_owned());
+                }
             }
             self.0.board.end_waiting();
             if self.0.metadata.image().restore.cluster.is_some()
@@ -127,7 +150,33 @@ impl Restores {
                 let message = self.status().await.message;
                 tracing::info!("{message}");
             }
+            Ok(())
         })
+    }
+
+    /// A broker without the keys would serve, and the first write would then prevent the restore.
+    async fn await_keyed_peers(&self) {
+        let mut keyed = BTreeSet::new();
+        while could_be_restored(&self.0.metadata.image()) {
+            // A peer that restarts does not answer, and stays in the set.
+            for (id, report) in report::gather(&self.0.mesh).await {
+                match report.keys {
+                    Some(_) => keyed.insert(id),
+                    None => keyed.remove(&id),
+                };
+            }
+            let Some(id) = keyed.first() else {
+                break;
+            };
+            let reason = format!(
+                "broker {id} is set to restore the cluster, and this broker is not; give all brokers the same millrace.restore keys, and restart them"
+            );
+            if self.0.waiting.lock().replace(reason.clone()).is_none() {
+                tracing::warn!("{reason}");
+            }
+            sleep(NARRATION_INTERVAL).await;
+        }
+        *self.0.waiting.lock() = None;
     }
 
     /// Why this broker does not serve yet, if a restore is the cause.
@@ -222,6 +271,12 @@ impl Restores {
             sleep(NARRATION_INTERVAL).await;
         }
     }
+}
+
+/// An older build among the brokers rules a restore out, so it is never asked.
+fn could_be_restored(image: &Image) -> bool {
+    let mut brokers = image.brokers.values();
+    image.is_blank() && !image.is_restoring() && brokers.all(|of| of.levels.contains(LEVEL.0))
 }
 
 /// Whether a broker must not serve. A restored cluster is never blank again, so the keys may stay.

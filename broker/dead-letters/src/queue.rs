@@ -386,7 +386,7 @@ impl DeadLetters {
 
 fn replay_failed(error: &ReplayError, store: &LetterStore) -> Error {
     match error {
-        ReplayError::HasLedger(_) => Error::Invalid(error.to_string()),
+        ReplayError::HasLedger(_) | ReplayError::IsFilling(_) => Error::Invalid(error.to_string()),
         ReplayError::Queue(error) => failed(error, store),
     }
 }

@@ -8,6 +8,7 @@
 //! The log holds commands and not their effects, so a rule here may only change together with a
 //! version in the command: all brokers must come to the same image from the same log.
 
+pub mod archive;
 pub mod bindings;
 mod broker;
 pub mod changes;
@@ -39,6 +40,7 @@ pub mod recovery;
 pub mod registry;
 mod restart;
 pub mod restarted;
+pub mod restore;
 pub mod security;
 pub mod shard;
 pub mod submission;
@@ -118,7 +120,10 @@ impl Image {
                 Ok(reply)
             }
             Command::FenceBroker { id, epoch } => broker::fence(self, id, epoch),
-            Command::UnfenceBroker { id, epoch } => broker::unfence(self, id, epoch),
+            Command::UnfenceBroker { id, epoch } => {
+                restore::cluster::check_open(self)?;
+                broker::unfence(self, id, epoch)
+            }
             Command::DrainBroker { id, epoch } => broker::drain(self, id, epoch),
             Command::CancelDrain { id } => broker::cancel_drain(self, id),
             Command::CreateTopic {
@@ -238,7 +243,7 @@ impl Image {
             Command::Security(request) => security::carry_out(self, request, now_ms),
             Command::Registry(request) => {
                 let at = registry::Entry {
-                    index: self.index,
+                    index: self.revision(),
                     now_ms,
                 };
                 Ok(Reply::Registry(self.registry.carry_out(request, at)))
@@ -249,6 +254,8 @@ impl Image {
             Command::SetFailurePolicy { group, policy } => {
                 failure::set(self, &group, policy.map(|policy| *policy))
             }
+            Command::Archive(request) => archive::carry_out(self, request, now_ms),
+            Command::Restore(request) => restore::carry_out(self, request, now_ms),
             Command::Recovery(request) => Ok(recovery::carry_out(self, request)),
             Command::Rebalance(request) => rebalance::carry_out(self, request, now_ms),
             Command::SetApplied {

@@ -26,6 +26,8 @@ pub use pattern::{
 /// Argument of a queue that the broker made for messages with no place to go: the name of the queue that gave them up.
 /// Users' policies do not hold for it, since one for all queues would have them die there too. Operators' do.
 pub const PARKED_FROM: &str = "x-parked-from";
+/// Argument of a queue that a restore made: the name of the queue in the backup. Users' policies do not hold for it either.
+pub const RESTORED_FROM: &str = "x-restored-from";
 
 /// What a policy may hold for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -117,7 +119,8 @@ impl Matcher {
     /// As [`Self::held_by`], without users' policies where the broker made the queue (see [`PARKED_FROM`]).
     pub fn held_by_queue(&self, queue: &Queue) -> Held {
         let mut held = self.held_by(&queue.name, Subject::of(queue));
-        if queue.arguments.contains_key(PARKED_FROM) {
+        let is_marked = |marker| queue.arguments.contains_key(marker);
+        if is_marked(PARKED_FROM) || is_marked(RESTORED_FROM) {
             held.user = None;
         }
         // No limit or expiry may drop the refused events of a ledger.

@@ -4,6 +4,7 @@
 //! belongs to that crate.
 #![forbid(unsafe_code)]
 
+pub mod archive;
 pub mod batch;
 pub mod ids;
 pub mod schema;

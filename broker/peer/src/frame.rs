@@ -86,6 +86,8 @@ impl Service {
             24 => Self::DeadLetters,
             25 => Self::Figures,
             27 => Self::Admin,
+            28 => Self::Backup,
+            29 => Self::Restore,
             32 => Self::Locate,
             _ => return None,
         })

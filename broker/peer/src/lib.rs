@@ -130,6 +130,10 @@ pub enum Service {
     Figures = 25,
     /// The part of an admin request that only one broker can answer.
     Admin = 27,
+    /// The cuts and uploads of the points of a backup.
+    Backup = 28,
+    /// The progress of restores.
+    Restore = 29,
     /// The mesh's own: at which IP address a broker is connected to a peer.
     Locate = 32,
 }

@@ -83,6 +83,10 @@ pub enum ReplayError {
         "the queue '{0}' has a ledger, which would record each message that a replay or a drop takes as handled or uncertain; let its consumer take the messages, and use millrace ledger replay for refused events"
     )]
     HasLedger(Arc<str>),
+    #[error(
+        "the queue '{0}' is being restored; wait until `millrace restore status` shows it as done"
+    )]
+    IsFilling(Arc<str>),
     #[error(transparent)]
     Queue(#[from] Error),
 }
@@ -171,6 +175,9 @@ impl Queues {
     /// # Errors
     /// No replay or drop may take the messages of `queue`.
     pub fn check_replay(&self, queue: &Queue) -> Result<(), ReplayError> {
+        if self.links.image().restore.is_filling(queue.id) {
+            return Err(ReplayError::IsFilling(queue.name.clone()));
+        }
         match self.ledger_of(queue) {
             Some(_) => Err(ReplayError::HasLedger(queue.name.clone())),
             None => Ok(()),

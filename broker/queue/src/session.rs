@@ -152,6 +152,8 @@ pub struct Session {
     is_hurried: bool,
     /// Whether a client's requeue counts towards the delivery limit where the queue does not say.
     requeues_count: bool,
+    /// Whether it is the session of a restore.
+    is_restoring: bool,
     /// Consumer that stands for the unacknowledged gets of a channel on a queue.
     getters: HashMap<(ChannelId, u64), Consumer>,
 }
@@ -184,6 +186,7 @@ pub(super) fn open(links: Arc<Links>) -> (Session, Events) {
         published_in: None,
         is_hurried: false,
         requeues_count: false,
+        is_restoring: false,
         getters: HashMap::new(),
     };
     let events = Events::new(shared, links);
@@ -347,6 +350,11 @@ impl Session {
     /// consumers may be the only way to free space.
     pub(super) fn mark_as_moving_messages(&self) {
         self.shared.moves_messages.store(true, Ordering::Relaxed);
+    }
+
+    /// A queue that a restore is filling takes this session's publishes, and refuses those of all others.
+    pub fn mark_as_restoring(&mut self) {
+        self.is_restoring = true;
     }
 
     /// A conversion of `queue` waits until this session has ended.

@@ -1,7 +1,8 @@
-//! Process-wide services of a broker: clocks, disk figures, memory trimming, metrics and log levels.
+//! Process-wide services of a broker: clocks, the barrier of backups, disk figures, memory trimming, metrics and log levels.
 #![deny(unsafe_code)]
 
 pub mod clock;
+pub mod cut;
 #[cfg(any(test, feature = "testing"))]
 pub mod dice;
 pub mod disk;

@@ -4,7 +4,13 @@ use broker_backup::restore::{self, Restores};
 
 use super::serving::Parts;
 
-pub(super) async fn await_opening(parts: &Parts, epoch: i64) -> Restores {
+pub(super) fn announce(parts: &Parts) {
+    if let Some(settings) = &parts.config.restore {
+        Restores::announce(settings, &parts.mesh);
+    }
+}
+
+pub(super) async fn await_opening(parts: &Parts, epoch: i64) -> anyhow::Result<Restores> {
     let restores = Restores::start(restore::Parts {
         settings: parts.config.restore.clone(),
         config: parts.config.base.clone(),
@@ -15,6 +21,7 @@ pub(super) async fn await_opening(parts: &Parts, epoch: i64) -> Restores {
         epoch,
     });
     parts.opening.offer_restores(restores.clone());
-    restores.await_opening(&parts.groups).await;
-    restores
+    let opened = restores.await_opening(&parts.groups).await;
+    opened.map_err(anyhow::Error::msg)?;
+    Ok(restores)
 }

@@ -54,7 +54,11 @@ pub(super) struct Serving {
 
 impl Serving {
     /// Starts every part and accepts clients. Must be called inside a runtime.
-    pub(super) fn start(parts: Parts, mut sockets: Sockets) -> anyhow::Result<(Self, Bootstrap)> {
+    pub(super) fn start(
+        parts: Parts,
+        restores: &broker_backup::restore::Restores,
+        mut sockets: Sockets,
+    ) -> anyhow::Result<(Self, Bootstrap)> {
         let Parts {
             config,
             telemetry,
@@ -99,7 +103,7 @@ impl Serving {
             opened_after: data_dir.left(),
             metadata: metadata.clone(),
             mesh: mesh.clone(),
-            groups,
+            groups: groups.clone(),
             metrics: figures.clone(),
         })?;
 
@@ -150,6 +154,21 @@ impl Serving {
             &telemetry,
         );
         fronts.spawn(rebalancer.clone().run(Arc::clone(&base), stop.clone()));
+        let backups = broker_backup::Parts {
+            settings: config.backup.clone(),
+            cluster_id: config.cluster_id.clone(),
+            metadata: metadata.clone(),
+            mesh: mesh.clone(),
+            groups,
+            roster: partitions.roster(),
+            queues: queues.clone(),
+        };
+        let (backups, backing_up) =
+            broker_backup::Backups::start(backups, &telemetry, stop.clone())?;
+        fronts.spawn(backing_up);
+        if let Some(store) = backups.store() {
+            fronts.spawn(restores.run_jobs(store.clone(), queues.clone(), stop.clone()));
+        }
         let kafka = kafka::Front::new(kafka::Parts {
             config: Arc::clone(&base),
             metadata: metadata.clone(),
@@ -263,6 +282,7 @@ impl Serving {
             stream_defaults,
             metadata,
             queues: queues.clone(),
+            backups,
             browser,
             coordinators,
             dead_letters,

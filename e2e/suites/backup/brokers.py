@@ -104,8 +104,8 @@ class Cluster:
         servers = ",".join(f"127.0.0.1:{broker.ports['KAFKA']}" for broker in self.brokers)
         self.kafka = {"bootstrap.servers": servers, "log_level": 0, "reconnect.backoff.max.ms": 200}
 
-    def launch(self) -> None:
-        """Starts the processes, and does not wait for them."""
+    def launch(self, without: int | None = None) -> None:
+        """Starts the processes, and does not wait for them. The broker `without` only gets its file."""
         voters = ",".join(f"{broker.node}@127.0.0.1:{broker.ports['PEER']}" for broker in self.brokers[:VOTERS_MAX])
         for broker in self.brokers:
             own = {
@@ -115,7 +115,8 @@ class Cluster:
                 "log.dirs": broker.data,
             }
             broker.config.write_text("".join(f"{key}={value}\n" for key, value in (own | self.settings).items()))
-            broker.launch()
+            if broker.node != without:
+                broker.launch()
 
     def start(self) -> None:
         self.launch()

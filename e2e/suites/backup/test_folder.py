@@ -93,8 +93,9 @@ class Live(Case):
         self.assertEqual((first["state"], first["keep_until_ms"] - first["point"]["time_ms"]), ("ready", 90 * 86_400_000))
         cluster.produce("orders", [b"after"])
         cluster.millrace("backup", "create", "release-2", "--wait")
-        again = json.loads(cluster.millrace("backup", "create", "release-1", "--wait", "-o", "json"))
-        self.assertEqual((again["point"], again["keep_until_ms"]), (first["point"], None))
+        with self.assertRaisesRegex(Refused, f"exists with point {first['point']['number']} of .*; delete it"):
+            cluster.millrace("backup", "create", "release-1", "--wait")
+        self.assertEqual(cluster.admin("GET", "backups/release-1"), first)
         cluster.kill()
 
         (report,) = store.verify()["timelines"]

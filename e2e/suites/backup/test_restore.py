@@ -2,8 +2,10 @@
 
 import contextlib
 import json
+import os
 import shutil
 import unittest
+from pathlib import Path
 
 import pika
 from brokers import Refused, millrace
@@ -32,6 +34,11 @@ def restart(cluster, settings):
     cluster.kill()
     cluster.settings |= settings
     cluster.start()
+
+
+def drop_keys(broker):
+    lines = broker.config.read_text().splitlines(keepends=True)
+    broker.config.write_text("".join(line for line in lines if not line.startswith("millrace.restore.")))
 
 
 def fill(cluster):
@@ -99,6 +106,40 @@ class Whole(Case):
         self.assertEqual(cluster.values("orders"), BODIES)
         self.assertEqual(job(cluster, "status")["cluster"]["phase"], "ignored")
 
+    def test_a_broker_without_the_keys_waits_for_those_with_them(self):
+        store = self.folder()
+        parent = self.backed_up(store)
+        fill(parent)
+        parent.await_point()
+        parent.kill()
+
+        cluster = self.restoring(store, 4)
+        cluster.launch(without=3)
+        await_problem(cluster, "3 of 4")
+        keyless = cluster.brokers[3]
+        drop_keys(keyless)
+        keyless.launch()
+        until("the reason in the log", lambda: "is set to restore the cluster" in keyless.log.read_text())
+        self.assertFalse(keyless.is_ready())
+        cluster.kill()
+        cluster.start()
+        self.assert_filled(cluster)
+
+    def test_a_broker_that_waits_for_a_restore_ends_when_the_cluster_gets_other_data(self):
+        cluster = self.restoring(self.folder(), 4)
+        cluster.launch(without=3)
+        cluster.kill()
+        *voters, keyed = cluster.brokers
+        for broker in voters:
+            drop_keys(broker)
+            broker.launch()
+        until("the voters", lambda: all(broker.is_ready() for broker in voters))
+        keyed.launch()
+        until("the restore to wait", lambda: "the restore waits" in keyed.log.read_text())
+        cluster.topic("first")
+        until("the end of the broker", lambda: not keyed.is_running())
+        self.assertIn("nothing is restored, because", keyed.log.read_text())
+
     def test_a_wrong_time_and_a_missing_object_serve_nothing_until_they_are_corrected(self):
         store = self.folder()
         parent = self.backed_up(store)
@@ -146,11 +187,14 @@ class Whole(Case):
         parent.kill()
         # Only the broker that gets the large topic cannot finish.
         largest = max(store.files("objects"), key=lambda file: file.stat().st_size)
-        aside = largest.rename(self.scratch() / "aside")
+        aside = Path(shutil.copy(largest, self.scratch()))
+        largest.write_bytes(largest.read_bytes().replace(b"x" * 1000, b"y" * 1000))
 
         cluster = self.restoring(store, 4)
         cluster.launch()
-        await_problem(cluster, largest.name)
+        self.assertEqual(await_problem(cluster, largest.name)["phase"], "copying")
+        cluster.brokers[0].kill()
+        await_problem(cluster, "change millrace.restore.brokers on all brokers")
         cluster.kill()
         shutil.rmtree(cluster.brokers[1].data)
         aside.rename(largest)
@@ -273,7 +317,8 @@ class Single(Case):
         self.assertRaises(Refused, cluster.admin, "GET", "vhosts/%2F/queues/old")
 
     def test_a_queue_is_locked_while_it_is_filled_and_is_filled_once_after_a_kill(self):
-        cluster = self.backed_up(self.folder())
+        store = self.folder()
+        cluster = self.backed_up(store)
         cluster.publish("quorum", BODIES, "quorum")
         cluster.await_point()
         # The memory alarm holds the filling after its first messages.
@@ -291,6 +336,25 @@ class Single(Case):
         self.assertIn("is cancelled", cluster.millrace("restore", "cancel", "cancelled"))
         self.assertRaises(Refused, cluster.admin, "GET", "vhosts/%2F/queues/cancelled")
         del cluster.settings["millrace.queue.memory.bytes"]
-        restart(cluster, {})
+
+        # The alarm holds clients' publishes too. So now the filling waits for objects that are empty pipes.
+        cluster.kill()
+        objects = {file: file.read_bytes() for file in store.files("objects")}
+        for file in objects:
+            file.unlink()
+            os.mkfifo(file)
+        cluster.start()
+        channel = cluster.channel()
+        with channel.connection:
+            for _ in range(3):
+                self.assertRaises(pika.exceptions.NackError, channel.basic_publish, "", "kept", b"a client's")
+        self.assertRaisesRegex(Refused, "is being restored", cluster.admin, "POST", "vhosts/%2F/queues/kept/replay", {})
+        cluster.kill()
+        for file, content in objects.items():
+            file.unlink()
+            file.write_bytes(content)
+
+        cluster.start()
         self.assertEqual(job(cluster, "queue", "quorum", "--as", "kept", "--id", "kept")["state"], "done")
-        self.assertEqual(cluster.drain("kept"), BODIES)
+        cluster.channel().basic_publish("", "kept", b"new")
+        self.assertEqual(cluster.drain("kept"), [*BODIES, b"new"])

@@ -65,8 +65,12 @@ enum Verb {
     Dump(verb::dump::Args),
     /// Show the brokers, their health, configs and disks; drain, cordon and rebalance them
     Cluster(verb::cluster::Args),
+    /// Restore a topic or a queue from the backup; follow and finish the restore of a cluster
+    Restore(Box<verb::restore::Args>),
     /// Show the feature levels, and raise millrace.version
     Feature(verb::feature::Args),
+    /// Show, name, list and verify the backups in an object store
+    Backup(verb::backup::Args),
     /// List, show, create, change and delete topics
     Topic(verb::topic::Args),
     /// List partitions, move their replicas and elect their leaders
@@ -151,7 +155,9 @@ fn dispatch(args: Args) -> anyhow::Result<()> {
         Verb::Convert(args) => verb::convert::run(args),
         Verb::Dump(args) => verb::dump::run(&args),
         Verb::Cluster(args) => runtime::one_thread(verb::cluster::run(args)),
+        Verb::Restore(args) => runtime::one_thread(verb::restore::run(*args)),
         Verb::Feature(args) => runtime::one_thread(verb::feature::run(args)),
+        Verb::Backup(args) => runtime::one_thread(verb::backup::run(args)),
         Verb::Topic(args) => runtime::one_thread(verb::topic::run(args)),
         Verb::Partition(args) => runtime::one_thread(verb::partition::run(args)),
         Verb::Queue(args) => runtime::one_thread(verb::queue::run(args)),

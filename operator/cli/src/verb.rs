@@ -3,6 +3,7 @@
 pub(crate) mod acl;
 pub(crate) mod amqp_user;
 pub(crate) mod amqpctl;
+pub(crate) mod backup;
 pub(crate) mod bind;
 pub(crate) mod broker;
 pub(crate) mod check;
@@ -36,6 +37,7 @@ pub(crate) mod queue;
 pub(crate) mod quota;
 pub(crate) mod report;
 pub(crate) mod restart;
+pub(crate) mod restore;
 pub(crate) mod route;
 pub(crate) mod schema;
 pub(crate) mod shard;

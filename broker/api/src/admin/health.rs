@@ -23,6 +23,9 @@ pub struct Health {
     /// Brokers below their free-space reserve. Each refuses producers, and blocks the publishers of the whole cluster.
     #[serde(default)]
     pub disks_full: Named<i32>,
+    /// The cluster was restored, and nothing expires until `millrace restore finish`. This is no fault.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub restore_held: bool,
 }
 
 /// A count, and the first [`NAMES_MAX`](super::NAMES_MAX) of what it counts.

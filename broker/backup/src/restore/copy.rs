@@ -115,7 +115,7 @@ pub(super) async fn check_room(
     let room = free.saturating_sub(reserve);
     match needed > room {
         true => Err(Trouble::Disk(format!(
-            "the restored data take {} MiB, and the disk has room for {} MiB; enlarge the disks, or add brokers",
+            "the restored data take {} MiB, and the disk has room for {} MiB; enlarge the disks",
             needed.div_ceil(1 << 20),
             room >> 20
         ))),

@@ -1,6 +1,6 @@
 //! The admin API's requests about jobs: plan, start, show and cancel.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -12,6 +12,7 @@ use machine::metadata::owner::{Kind, Owned, Owner};
 use machine::metadata::restore::job::{self, Job, Order, Step};
 use machine::metadata::restore::plan::plan;
 use model::TopicId;
+use model::archive::LogKey;
 use tokio::time::timeout;
 use uuid::Uuid;
 
@@ -118,6 +119,7 @@ impl Restores {
             planned => planned?,
         };
         let logs = BTreeSet::from_iter(planned.logs);
+        check_uploaded(&logs, &catalog.behind, &catalog.heads)?;
         Ok(Job {
             source: contents::source(&catalog, |log| logs.contains(&log)),
             owner: parent.owners.get(&order.object).map(|of| Owner::clone(of)),
@@ -128,6 +130,21 @@ impl Restores {
             ended_ms: None,
             order,
         })
+    }
+}
+
+/// A log that is behind and has no head would come back empty.
+fn check_uploaded<H>(
+    logs: &BTreeSet<LogKey>,
+    behind: &[(LogKey, String)],
+    heads: &BTreeMap<LogKey, H>,
+) -> Result<(), Refused> {
+    let mut behind = behind.iter();
+    match behind.find(|(log, _)| logs.contains(log) && !heads.contains_key(log)) {
+        Some((_, name)) => Err(Refused::Invalid(format!(
+            "the point has no upload of {name}; give the time of a whole point, see `millrace backup list --points`"
+        ))),
+        None => Ok(()),
     }
 }
 
@@ -186,4 +203,20 @@ fn missing(order: &Order, time_ms: i64) -> Refused {
         "the point of {} has no {object}; give a time at which it existed",
         view::time(time_ms)
     ))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_log_that_is_behind_is_restored_only_from_an_earlier_upload() {
+        let [never, earlier, empty] = [1, 2, 3].map(LogKey::Classic);
+        let behind = [(never, "never".to_owned()), (earlier, "earlier".to_owned())];
+        let heads = BTreeMap::from([(earlier, 0)]);
+        let check = |logs: [LogKey; 2]| check_uploaded(&logs.into(), &behind, &heads);
+        assert_eq!(check([earlier, empty]), Ok(()));
+        let refused = check([earlier, never]).unwrap_err();
+        assert!(refused.to_string().contains("no upload of never"));
+    }
 }

@@ -91,6 +91,7 @@ async fn publish(
     tracked: &Tracked,
 ) -> Result<u64, Trouble> {
     let (mut session, mut events) = queues.open();
+    session.mark_as_restoring();
     let (channel, to) = (session.open_channel(), std::slice::from_ref(queue));
     let (mut count, mut bytes) = (0, 0);
     loop {

@@ -10,6 +10,9 @@ use super::Restores;
 
 const RETRY_FIRST: Duration = Duration::from_secs(1);
 const RETRY_LONGEST: Duration = Duration::from_secs(30);
+/// A staged attempt keeps its brokers until the keys change.
+pub(super) const BEGIN_AGAIN: &str =
+    "and change millrace.restore.brokers on all brokers, which begins the restore again";
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(super) enum Trouble {
@@ -69,7 +72,8 @@ impl Trouble {
     /// With the way out for a restore of the cluster.
     pub(super) fn advice(&self) -> String {
         match self {
-            Self::Passing(text) | Self::Disk(text) => text.clone(),
+            Self::Passing(text) => text.clone(),
+            Self::Disk(text) => format!("{text}, or add brokers {BEGIN_AGAIN}"),
             Self::Damage(text) => format!(
                 "{text}; for another point, set millrace.restore.time and restart the brokers"
             ),

@@ -14,6 +14,7 @@ use uuid::Uuid;
 
 use super::director::{absence, disagreement, roll_call};
 use super::report::{Progress, Reports};
+use super::trouble::BEGIN_AGAIN;
 use super::{Settings, jobs};
 
 /// RFC 3339.
@@ -103,7 +104,11 @@ fn attempted(attempt: &Attempt, reports: &Reports) -> ClusterRestore {
                 Some(of) if of.keys.as_ref() != Some(&attempt.keys) => {
                     Some(disagreement(*id, of.keys.as_deref(), &attempt.keys))
                 }
-                _ => problem_of(reports, *id, attempt.id),
+                Some(_) => problem_of(reports, *id, attempt.id),
+                None => Some(format!(
+                    "{}, or leave it out if it is no voter {BEGIN_AGAIN}",
+                    absence(*id)
+                )),
             };
             let problem = attempt.brokers.iter().find_map(problem);
             shown.phase = RestorePhase::Copying;

@@ -29,7 +29,10 @@ pub(super) async fn show(State(api): State<Api>) -> Json<Health> {
 }
 
 fn health(config: &Config, image: &Image) -> Health {
-    let mut health = Health::default();
+    let mut health = Health {
+        restore_held: image.is_restore_held(),
+        ..Health::default()
+    };
     for topic in image
         .topic_names
         .values()

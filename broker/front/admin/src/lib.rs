@@ -12,6 +12,7 @@
 
 mod access;
 mod arguments;
+mod backup;
 mod browse;
 mod cluster;
 mod contract;
@@ -41,6 +42,7 @@ mod rebalance;
 mod recovery;
 mod replay;
 mod restart;
+mod restore;
 mod role;
 mod schema;
 mod security;
@@ -97,6 +99,7 @@ pub struct Parts {
     pub stream_defaults: Defaults,
     pub metadata: metadata::Handle,
     pub queues: Queues,
+    pub backups: broker_backup::Backups,
     pub browser: broker_messages::Browser,
     pub coordinators: Coordinators,
     pub dead_letters: broker_dead_letters::DeadLetters,
@@ -231,6 +234,12 @@ fn routes() -> Router<Api> {
             get(rebalance::show)
                 .post(rebalance::start)
                 .delete(rebalance::cancel),
+        )
+        .route("/v1/backup", get(backup::status))
+        .route("/v1/backup/timeline", post(backup::begin_timeline))
+        .route(
+            "/v1/backups/{name}",
+            get(backup::show).put(backup::put).delete(backup::delete),
         )
         .route("/v1/cordon", post(rebalance::cordon))
         .route(

@@ -11,6 +11,7 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use broker_auth::{AdminPlaintext, Listeners, Security, Settings};
+use broker_backup::restore::Restores;
 use broker_metadata as metadata;
 use broker_peer::{Alive, Mesh};
 use broker_recovery::Recoverer;
@@ -20,7 +21,7 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tower_service::Service;
 
-use super::{Parts, gate, probe, recovery, security, whole};
+use super::{Parts, gate, probe, recovery, restore, security, whole};
 
 /// What answers on the admin listener: at first little, then everything. Cheap to clone.
 #[derive(Clone)]
@@ -32,6 +33,7 @@ struct Inner {
     handshake_timeout: Duration,
     mesh: OnceLock<Mesh>,
     recovery: OnceLock<Recoverer>,
+    restores: OnceLock<Restores>,
     security: OnceLock<Security>,
     stage: Mutex<Stage>,
     whole: OnceLock<Router>,
@@ -58,6 +60,7 @@ impl Opening {
             handshake_timeout: settings.limits.login_timeout,
             mesh: OnceLock::new(),
             recovery: OnceLock::new(),
+            restores: OnceLock::new(),
             security: OnceLock::new(),
             stage: Mutex::default(),
             whole: OnceLock::new(),
@@ -78,6 +81,15 @@ impl Opening {
         self.0.recovery.get()
     }
 
+    /// From now on `/v1/restore` answers.
+    pub fn offer_restores(&self, restores: Restores) {
+        self.0.restores.get_or_init(|| restores);
+    }
+
+    pub(super) fn restores(&self) -> Option<&Restores> {
+        self.0.restores.get()
+    }
+
     /// The logs are read; from now on it is up to the metadata group.
     pub fn join(&self, metadata: metadata::Handle, alive: watch::Receiver<Alive>) {
         *self.0.stage.lock() = Stage::Joining { metadata, alive };
@@ -95,6 +107,7 @@ impl Opening {
             .route("/healthz", get(probe::health))
             .route("/v1/security", get(security::show))
             .route("/v1/recovery", post(recovery::recover))
+            .merge(restore::routes())
             .fallback(answer)
             .layer(axum::middleware::from_fn_with_state(
                 self.clone(),
@@ -152,6 +165,9 @@ impl Opening {
     }
 
     fn reason(&self) -> String {
+        if let Some(reason) = self.restores().and_then(Restores::waiting_reason) {
+            return format!("starting: {}\n", api::escape::line(&reason));
+        }
         if self.recovery().is_some_and(Recoverer::is_without_vote) {
             return "starting: this broker's metadata log is damaged or an older copy, so it waits for the other voters; if too few of them have intact logs, see `millrace cluster recover --dry-run`\n".to_owned();
         }

@@ -37,7 +37,7 @@ pub(super) async fn replay(
     let replayed = api.parts.queues.replay(&queue, &selection).await;
     let report = replayed.map_err(|error| {
         let code = match error {
-            ReplayError::HasLedger(_) => ErrorCode::Invalid,
+            ReplayError::HasLedger(_) | ReplayError::IsFilling(_) => ErrorCode::Invalid,
             ReplayError::Queue(_) => ErrorCode::Unavailable,
         };
         Failure::new(code, error.to_string())

@@ -61,7 +61,9 @@ impl Role {
                 | "transactions",
                 ..,
             ] => (Self::Monitoring, Self::Administrator),
-            ["v1", "ledgers" | "dead-letters"]
+            ["v1", "backup" | "ledgers" | "dead-letters"]
+            | ["v1", "backups", _]
+            | ["v1", "restore" | "restores", ..]
             | ["v1", "dead-letters", "queues"]
             | ["v1", "ledgers", _]
             | ["v1", "vhosts", _, "queues", _, "details"] => {

@@ -119,6 +119,7 @@ async fn serve_it() -> Served {
         dead_letters,
         survey,
         kafka,
+        backups: broker_backup::Backups::off(metadata.clone(), Mesh::alone(this)),
         rebalancer: Rebalancer::new(
             metadata.clone(),
             Mesh::alone(this),

@@ -134,8 +134,14 @@ impl Client {
         Ok(queue.clone())
     }
 
-    /// Refuses an exclusive queue of another connection.
+    /// Refuses an exclusive queue of another connection, and a queue that a restore is filling.
     fn unlocked(&self, queue: &Queue) -> Result<(), Error> {
+        if self.front.metadata.image().restore.is_filling(queue.id) {
+            return Err(Error::Refused(Refusal::Locked(format!(
+                "queue '{}' in vhost '{}' is being restored; wait until `millrace restore status` shows it as done",
+                queue.name, self.vhost
+            ))));
+        }
         match queue.exclusive {
             Some(owner) if owner != self.owner.id() => Err(self.locked(&queue.name)),
             _ => Ok(()),

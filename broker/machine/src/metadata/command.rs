@@ -331,6 +331,10 @@ pub enum Command {
     },
     /// Needs level 10.
     Recovery(super::recovery::Request),
+    /// Needs level 10.
+    Archive(super::archive::Request),
+    /// Needs level 10.
+    Restore(super::restore::Request),
 }
 
 /// The topic of a stream queue, and what it is made with if it is not there.

@@ -24,7 +24,7 @@
 //! From level 9 on the logs may hold transactions, groups of the consumer protocol, and share groups.
 //! Level 10 has the requests of [`super::recovery`], and elects by [`super::longest`] after restarts. New patterns are PCRE.
 //! Level 10 also has `NO_REUSE`, the outcomes of retries in ledgers, retention that waits for dead letters, and failure policies without a topic.
-//! It converts classic queues into quorum queues.
+//! It converts classic queues into quorum queues, and has the requests of [`super::archive`] and [`super::restore`].
 //!
 //! A new cluster is at the newest level from its first broker on, as Kafka formats them.
 
@@ -89,6 +89,8 @@ const NO_REUSE_LEVEL: i16 = 10;
 /// one, with which [`Levels::BUILD`] rises.
 fn level_of(command: &Command) -> i16 {
     match command {
+        Command::Archive(_) => super::archive::LEVEL.0,
+        Command::Restore(_) => super::restore::LEVEL.0,
         Command::Recovery(_) => super::recovery::LEVEL.0,
         Command::ConvertQueue { .. } => conversion::LEVEL.0,
         Command::DeclareQueue { arguments, .. } if was_classic(arguments) => conversion::LEVEL.0,

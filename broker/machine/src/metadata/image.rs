@@ -7,6 +7,7 @@ use model::{BrokerId, Epoch, ShardId, TopicId};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
+use super::archive::Archive;
 use super::bindings::Bindings;
 use super::contract::{self, Contracts};
 use super::feature::{Level, Levels};
@@ -17,6 +18,7 @@ use super::policy::Policies;
 use super::quota::Quotas;
 use super::rebalance::{Purpose, Rebalance};
 use super::registry::Registry;
+use super::restore::Restore;
 use super::security::Security;
 use super::shard::Shard;
 use super::submission::Answered;
@@ -98,6 +100,10 @@ pub struct Image {
     /// Queue ids that a forced recovery has skipped. The lost end of the log may have declared such queues.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub skipped_queues: Vec<std::ops::Range<u64>>,
+    #[serde(default, skip_serializing_if = "Archive::is_unused")]
+    pub archive: Archive,
+    #[serde(default, skip_serializing_if = "Restore::is_unused")]
+    pub restore: Restore,
     /// See [`Image::indexes`].
     #[serde(skip)]
     pub cached: Cached,
@@ -354,11 +360,11 @@ pub enum Destination {
 }
 
 /// A map whose keys are no JSON strings, as a list of pairs.
-mod pairs {
+pub(super) mod pairs {
     use imbl::OrdMap;
     use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-    pub(super) fn serialize<K, V, S>(map: &OrdMap<K, V>, serializer: S) -> Result<S::Ok, S::Error>
+    pub(crate) fn serialize<K, V, S>(map: &OrdMap<K, V>, serializer: S) -> Result<S::Ok, S::Error>
     where
         K: Ord + Serialize,
         V: Serialize,
@@ -367,7 +373,7 @@ mod pairs {
         serializer.collect_seq(map)
     }
 
-    pub(super) fn deserialize<'de, K, V, D>(deserializer: D) -> Result<OrdMap<K, V>, D::Error>
+    pub(crate) fn deserialize<'de, K, V, D>(deserializer: D) -> Result<OrdMap<K, V>, D::Error>
     where
         K: Ord + Clone + Deserialize<'de>,
         V: Clone + Deserialize<'de>,

@@ -166,7 +166,7 @@ fn give_up(image: &mut Image, lost: &[(BrokerId, Uuid)]) {
 }
 
 /// Clients and logs may know epochs and ids that the metadata have forgotten.
-fn skip_numbers(image: &mut Image) {
+pub(super) fn skip_numbers(image: &mut Image) {
     for (topic, number) in partition::all(image, |_| true) {
         partition::change(image, topic, number, |changed| {
             changed.leader_epoch.0 += SKIPPED;

@@ -5,6 +5,7 @@ use super::command::{Assignment, Command, Refusal, Reply};
 use super::feature::Levels;
 use super::image::{Image, Partition};
 
+mod archive;
 mod brokers;
 mod contracts;
 mod deletions;
@@ -18,6 +19,7 @@ mod longest;
 mod overrides;
 mod queue_moves;
 mod reassignment;
+mod restore;
 mod retention;
 mod shards;
 mod stream_bounds;

@@ -303,7 +303,7 @@ pub fn check_name(name: &str) -> Result<(), Refusal> {
 }
 
 /// Metric names replace `.` by `_`, so two topics may not differ in these only.
-fn colliding<'a>(image: &'a Image, name: &str) -> Option<&'a Arc<str>> {
+pub(super) fn colliding<'a>(image: &'a Image, name: &str) -> Option<&'a Arc<str>> {
     let (before, last) = name.rsplit_once(['.', '_'])?;
     let names = &image.topic_names;
     let is_beginning = |text: &String| {

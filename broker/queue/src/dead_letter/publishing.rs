@@ -235,7 +235,11 @@ impl Task {
 
 /// Whether it makes room for whatever comes.
 fn is_never_full(links: &Links, queue: &Queue) -> bool {
-    let arguments = links.policies().arguments_of(&links.image(), queue);
+    let image = links.image();
+    if image.restore.is_filling(queue.id) {
+        return false;
+    }
+    let arguments = links.policies().arguments_of(&image, queue);
     let (config, _) = Config::fitting(Kind::Classic, &arguments);
     let has_limit = config.length_max.is_some() || config.length_bytes_max.is_some();
     let letters_can_fill_it = has_limit && config.dead_letter_exchange.is_some();

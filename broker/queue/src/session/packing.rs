@@ -2,13 +2,14 @@
 
 use std::sync::Arc;
 
-use machine::metadata::image::Queue;
+use machine::metadata::image::{Queue, QueueKind};
+use machine::policy::RESTORED_FROM;
 
 use super::Session;
 use crate::ledger::stamping;
 use crate::links::Host;
 use crate::pack::Packer;
-use crate::protocol::Op;
+use crate::protocol::{Op, Response};
 use crate::shared_store::Copies;
 
 /// Publishes that are not among the gathered requests yet.
@@ -54,11 +55,21 @@ impl Session {
             return;
         };
         let (first, queues) = (self.packing.first, std::mem::take(&mut self.packing.queues));
+        let closed = queues.iter().filter(|queue| self.is_closed(queue));
+        let closed: Vec<u64> = closed.map(|queue| queue.id).collect();
         let is_here = |queue: &&Arc<Queue>| {
-            queue.durable && matches!(self.links.host(queue), Host::Driver(_))
+            queue.durable
+                && !closed.contains(&queue.id)
+                && matches!(self.links.host(queue), Host::Driver(_))
         };
         let copies = Copies::among(queues.iter().filter(is_here).map(|queue| queue.id));
         for queue in &queues {
+            if closed.contains(&queue.id) {
+                self.open_publishes();
+                let publishes = messages.numbers(first).collect();
+                self.shared.mailbox.put([Response::Refused { publishes }]);
+                continue;
+            }
             let messages = stamping::for_queue(&self.links, queue, &messages);
             self.gather(
                 queue,
@@ -70,5 +81,19 @@ impl Session {
             );
         }
         self.packing.queues = queues;
+    }
+
+    /// Whether a restore may still delete the queue, or has deleted it since the publish was routed.
+    fn is_closed(&self, queue: &Queue) -> bool {
+        if !queue.arguments.contains_key(RESTORED_FROM)
+            || self.is_restoring
+            || matches!(queue.kind, QueueKind::Stream { .. })
+        {
+            return false;
+        }
+        let image = self.links.image();
+        let vhost = image.vhosts.get(&queue.vhost);
+        let present = vhost.and_then(|vhost| vhost.queues.get(&queue.name));
+        image.restore.is_filling(queue.id) || present.is_none_or(|of| of.id != queue.id)
     }
 }

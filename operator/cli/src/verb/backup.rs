@@ -74,6 +74,7 @@ pub(crate) async fn run(args: Args) -> Result<()> {
         Verb::Verify { store } => verify::run(&store, format).await,
         Verb::Create { name, keep, wait } => {
             let (admin, spec) = (target.admin()?, NamedBackupSpec { keep_ms: keep });
+            check_unused(&admin, &name).await?;
             let mut backup = admin.put_named_backup(&name, &spec).await?;
             if wait {
                 backup = taken(&admin, &name).await?;
@@ -85,6 +86,21 @@ pub(crate) async fn run(args: Args) -> Result<()> {
         Verb::Delete { name, consent } => delete(&target.admin()?, &name, consent, format).await,
         Verb::NewTimeline { consent } => new_timeline(&target.admin()?, consent, format).await,
     }
+}
+
+/// A backup that is still pending may be asked for again.
+async fn check_unused(admin: &Admin, name: &str) -> Result<()> {
+    let taken = match admin.named_backup(name).await {
+        Err(error) if error.is_not_found() => None,
+        found => found?.point,
+    };
+    if let Some(at) = taken {
+        bail!(
+            "the backup '{name}' exists with {}; delete it, or use another name",
+            point(at)
+        );
+    }
+    Ok(())
 }
 
 /// Waits through an outage of the store, and fails only if no point can come.

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 /// Crates of the workspace and those of the workspace they may use. A new arrow is a decision:
 /// ARCHITECTURE.md says what each one is for.
-const ARROWS: [(&str, &[&str]); 43] = [
+const ARROWS: [(&str, &[&str]); 45] = [
     ("model", &[]),
     ("kafka-wire", &[]),
     ("amqp-wire", &[]),
@@ -27,6 +27,24 @@ const ARROWS: [(&str, &[&str]); 43] = [
             "machine",
             "replica",
             "broker-coordinator-machine",
+        ],
+    ),
+    ("archive", &["api", "model"]),
+    (
+        "broker-backup",
+        &[
+            "api",
+            "archive",
+            "broker-config",
+            "broker-metadata",
+            "broker-partition",
+            "broker-peer",
+            "broker-queue",
+            "broker-raft",
+            "broker-runtime",
+            "broker-txn",
+            "machine",
+            "model",
         ],
     ),
     ("broker-runtime", &[]),
@@ -248,6 +266,7 @@ const ARROWS: [(&str, &[&str]); 43] = [
         "broker-admin",
         &[
             "api",
+            "broker-backup",
             "broker-auth",
             "broker-messages",
             "broker-config",
@@ -275,6 +294,7 @@ const ARROWS: [(&str, &[&str]); 43] = [
         "broker",
         &[
             "api",
+            "broker-backup",
             "broker-admin",
             "broker-amqp",
             "broker-auth",
@@ -378,7 +398,9 @@ const ARROWS: [(&str, &[&str]); 43] = [
         "millrace",
         &[
             "api",
+            "archive",
             "broker",
+            "broker-backup",
             "model",
             "operator",
             "operator-migrate",

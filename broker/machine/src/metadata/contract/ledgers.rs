@@ -199,7 +199,7 @@ fn store(image: &mut Image, holder: Queue, terms: Terms) {
         // Without any limit a returned message would go to the back.
         ("x-delivery-limit".to_owned(), Value::Int(i32::MAX.into())),
         Terms {
-            revision: image.index,
+            revision: image.revision(),
             ..terms
         }
         .argument(),

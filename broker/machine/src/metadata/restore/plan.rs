@@ -67,6 +67,12 @@ pub fn plan(
     let vhost = vhost.ok_or_else(missing)?;
     let queue = vhost.queues.get(object.name.as_str());
     let queue = queue.ok_or_else(missing)?;
+    if parent.restore.is_filling(queue.id) {
+        return Err(Refusal::InvalidArgument(format!(
+            "a restore was still filling queue '{}' at that point; give a later time",
+            queue.name
+        )));
+    }
     let (arguments, mut left_out) =
         kept_arguments(queue, Matcher::new(vhost).queue_arguments(queue));
     let log = match queue.kind {

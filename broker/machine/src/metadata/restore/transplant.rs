@@ -42,6 +42,7 @@ pub fn transplant(parent: &Image, own: &Image, brokers: &[BrokerId]) -> Image {
     image.security.created_at.clear();
     drop_local_configs(&mut image);
     release_owners(&mut image);
+    drop_unfilled_queues(&mut image, parent);
     rehome_queues(&mut image);
     place_shards(&mut image);
     place_topics(&mut image, parent);
@@ -79,6 +80,19 @@ fn release_owners(image: &mut Image) {
             };
             image.owners.insert(object, Arc::new(owner));
         }
+    }
+}
+
+/// No job goes on to fill these queues.
+fn drop_unfilled_queues(image: &mut Image, parent: &Image) {
+    let queues = parent.vhosts.values().flat_map(|of| of.queues.values());
+    for queue in queues.filter(|queue| parent.restore.is_filling(queue.id)) {
+        let (vhost, name) = (queue.vhost.to_string(), queue.name.to_string());
+        // Only the queue of a ledger is protected.
+        drop(topology::carry_out(
+            image,
+            Command::DeleteQueue { vhost, name },
+        ));
     }
 }
 

@@ -345,6 +345,24 @@ fn an_interrupted_filling_begins_again_with_another_queue() {
 }
 
 #[test]
+fn a_queue_that_was_being_filled_at_the_point_is_not_restored() {
+    for name in ["classic", "quorum"] {
+        let mut live = parent();
+        start(&mut live, "j", Kind::Queue, name, "half");
+        fill(&mut live);
+        let cluster = restored(&live.image, &["x"]);
+        assert!(queue(&cluster, name).is_some() && queue(&cluster, "half").is_none());
+
+        let order = Order {
+            object: owned(Kind::Queue, "half"),
+            ..job(&live, Kind::Queue, name, "again").unwrap().order
+        };
+        let planned = plan::plan(&live.image, &live.image, &order, (NEW_TOPIC, "again"));
+        assert!(planned.unwrap_err().to_string().contains("still filling"));
+    }
+}
+
+#[test]
 fn a_cancelled_job_deletes_its_own_queue_and_no_other() {
     for is_replaced in [false, true] {
         let mut live = parent();

@@ -7,7 +7,7 @@ use api::admin::{Health, Named};
 use api::client::Admin;
 use serde::Serialize;
 
-use crate::output::{Format, Table, show};
+use crate::output::{Format, Table, note, show};
 
 /// A misplaced partition has all its replicas, so it does not make the cluster unhealthy.
 const MISPLACED: &str = "partitions misplaced";
@@ -37,6 +37,11 @@ pub(super) async fn run(admin: &Admin, format: Format, exit_zero: bool) -> Resul
         .filter(|broker| broker.fenced || unanswered.contains(&broker.id))
     {
         brokers_down.add(|| broker.id);
+    }
+    if health.restore_held {
+        note(
+            "the cluster was restored and is held: nothing expires until `millrace restore finish`",
+        );
     }
     let rows = [
         row("partitions offline", &health.offline),

@@ -1,0 +1,196 @@
+//! The controller's side of the backup: it takes up the timeline, writes its points, and deletes what has expired.
+
+mod attempt;
+mod draft;
+mod expiry;
+mod lateness;
+mod window;
+mod writer;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use api::admin::NAMES_MAX;
+use archive::{Catalog, Store};
+use broker_metadata::Unavailable;
+use machine::metadata::archive::{LEVEL, Request};
+use machine::metadata::command::{Command, Reply};
+use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
+use tokio::time::sleep;
+use uuid::Uuid;
+
+use crate::Backups;
+use crate::settings::Schedule;
+use writer::Writer;
+
+const RETRY_INTERVAL: Duration = Duration::from_secs(2);
+/// A store without a backup is probed this often.
+const PROBE_INTERVAL: Duration = Duration::from_secs(300);
+
+pub(crate) struct Controller {
+    pub(crate) backups: Backups,
+    pub(crate) store: Store,
+    pub(crate) cluster_id: String,
+}
+
+/// What the controller knows beyond the metadata.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Observation {
+    /// Why points cannot be written, or are not whole.
+    pub(crate) problem: Option<String>,
+    /// A problem that did not keep the last point from being written, such as failing slabs.
+    pub(crate) lasting: Option<String>,
+    /// The store has lost or damaged an object, or expired objects cannot be deleted.
+    pub(crate) store_fault: Option<String>,
+    pub(crate) behind: Vec<String>,
+    pub(crate) behind_count: u64,
+    pub(crate) incomplete_count: u64,
+}
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Observed(Arc<Mutex<Observation>>);
+
+/// Why a writer has ended.
+#[derive(Debug, thiserror::Error)]
+enum Halt {
+    #[error(transparent)]
+    Store(archive::Error),
+    #[error(
+        "the object {} is {}, and later points need it; put it back, or run `millrace backup new-timeline`",
+        .0.object().unwrap_or_default(),
+        .0.finding()
+    )]
+    Damaged(archive::Error),
+    #[error(transparent)]
+    Metadata(#[from] Unavailable),
+    #[error("{0}")]
+    Refused(String),
+    /// The timeline was abandoned, or another writer has added a point.
+    #[error("the timeline has changed")]
+    Superseded,
+}
+
+impl From<archive::Error> for Halt {
+    fn from(error: archive::Error) -> Self {
+        if error.is_damage() {
+            Self::Damaged(error)
+        } else {
+            Self::Store(error)
+        }
+    }
+}
+
+impl Observation {
+    pub(crate) fn of_problem(problem: String) -> Self {
+        Self {
+            problem: Some(problem),
+            ..Self::default()
+        }
+    }
+}
+
+impl Observed {
+    pub(crate) fn get(&self, store: &Store) -> Observation {
+        let mut observation = self.0.lock().clone();
+        let retried = || Some(store.last_failure()?.to_string());
+        observation.problem = observation.problem.or_else(retried);
+        observation
+    }
+
+    fn set_problem(&self, problem: Option<String>) {
+        let mut observation = self.0.lock();
+        match (&observation.problem, &problem) {
+            (None, Some(problem)) => tracing::warn!(problem, "the backup has a problem"),
+            (Some(_), None) => tracing::info!("the backup's problem has ended"),
+            _ => {}
+        }
+        observation.problem = problem;
+    }
+
+    fn set_written(&self, problem: Option<String>) {
+        self.0.lock().lasting.clone_from(&problem);
+        self.set_problem(problem);
+    }
+
+    fn set_store_fault(&self, fault: Option<String>) {
+        self.0.lock().store_fault = fault;
+    }
+
+    fn set_point(&self, catalog: &Catalog) {
+        let names = catalog.behind.iter().take(NAMES_MAX);
+        let mut observation = self.0.lock();
+        observation.behind = names.map(|(_, name)| name.clone()).collect();
+        observation.behind_count = catalog.summary.behind;
+        observation.incomplete_count = catalog.summary.incomplete;
+    }
+}
+
+impl Controller {
+    /// Works whenever this broker is the controller.
+    pub(crate) async fn run(&self) {
+        let this = Some(self.backups.metadata.this_broker());
+        let mut controllers = self.backups.metadata.controllers();
+        while controllers.wait_for(|id| *id == this).await.is_ok() {
+            let deposed = async { controllers.wait_for(|id| *id != this).await.is_ok() };
+            tokio::select! {
+                () = Box::pin(self.term()) => return,
+                _ = deposed => *self.backups.observed.0.lock() = Observation::default(),
+            }
+        }
+    }
+
+    /// Returns when the metadata have closed.
+    async fn term(&self) {
+        let Some(schedule) = &self.backups.settings.schedule else {
+            return self.watch_store().await;
+        };
+        let mut images = self.backups.metadata.watch();
+        let token = Uuid::new_v4();
+        loop {
+            let is_writable = images.wait_for(|image| {
+                let timeline = image.archive.timeline.as_ref();
+                let here = timeline.filter(|of| of.store == self.store.identity());
+                image.level >= LEVEL && here.is_none_or(|of| !of.has_collided)
+            });
+            if is_writable.await.is_err() {
+                return;
+            }
+            let halt = self.write(schedule, token).await;
+            if !matches!(halt, Halt::Superseded) {
+                self.backups.observed.set_problem(Some(halt.to_string()));
+                sleep(RETRY_INTERVAL).await;
+            }
+        }
+    }
+
+    async fn write(&self, schedule: &Schedule, token: Uuid) -> Halt {
+        let mut writer = match Writer::begin(self, schedule, token).await {
+            Ok(writer) => writer,
+            Err(halt) => return halt,
+        };
+        let (timeline, oldest) = (writer.timeline.clone(), Mutex::default());
+        tokio::select! {
+            halt = writer.run(&oldest) => halt,
+            halt = expiry::run(self, schedule, &timeline, &oldest) => halt,
+        }
+    }
+
+    async fn watch_store(&self) {
+        loop {
+            let problem = self.store.probe(Uuid::nil()).await.err();
+            let pause = problem.as_ref().map_or(PROBE_INTERVAL, |_| RETRY_INTERVAL);
+            let problem = problem.map(|error| error.to_string());
+            self.backups.observed.set_problem(problem);
+            sleep(pause).await;
+        }
+    }
+
+    async fn submit(&self, request: Request) -> Result<(), Halt> {
+        let command = Command::Archive(request);
+        match self.backups.metadata.submit_as_leader(command).await? {
+            Reply::Refused(refusal) => Err(Halt::Refused(refusal.to_string())),
+            _ => Ok(()),
+        }
+    }
+}

@@ -1,0 +1,312 @@
+//! A broker's side of a point: it closes its barrier, notes its positions, and uploads a parcel.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use archive::{Store, Timeline};
+use broker_peer::Encode;
+use bytes::Bytes;
+use futures::future::join_all;
+use machine::metadata::image::Image;
+use parking_lot::Mutex;
+use tokio::sync::watch;
+use tokio::time::{Instant, sleep, timeout};
+use tokio_util::task::AbortOnDropHandle;
+use uuid::Uuid;
+
+use crate::Backups;
+use crate::consolidator::Consolidator;
+use crate::protocol::{Noted, Outcome, POLL_WAIT, Postcard, Progress, Question, Uploaded};
+use crate::source::{self, Sources, Task};
+
+/// An attempt ends when the controller has not asked about it for this long.
+const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(300);
+const UPKEEP_INTERVAL: Duration = Duration::from_secs(5);
+/// The longest wait of the writers that a controller can ask for.
+const HOLD_MAX: Duration = Duration::from_secs(1);
+
+type NewSources = Box<dyn Fn() -> Sources + Send + Sync>;
+
+pub(crate) struct Participant {
+    backups: Backups,
+    store: Store,
+    consolidator: Consolidator,
+    state: Mutex<State>,
+    counts: Arc<Counts>,
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct Counts {
+    pub(crate) cuts: AtomicU64,
+    /// Cuts for which the barrier opened by itself.
+    pub(crate) voided: AtomicU64,
+    pub(crate) closed_micros: AtomicU64,
+}
+
+struct State {
+    /// `None` once the broker stops.
+    new_sources: Option<NewSources>,
+    /// Set while the cluster takes points.
+    sources: Option<Arc<Sources>>,
+    attempt: Option<Attempt>,
+}
+
+struct Attempt {
+    id: Uuid,
+    cut: u64,
+    sources: Arc<Sources>,
+    closed_at: Instant,
+    hold: Duration,
+    asked_at: Instant,
+    upload: Option<Upload>,
+}
+
+struct Upload {
+    result: watch::Receiver<Option<Progress>>,
+    _task: AbortOnDropHandle<()>,
+}
+
+impl Drop for Attempt {
+    fn drop(&mut self) {
+        self.upload = None;
+        self.sources.0.iter().for_each(|one| one.release(self.cut));
+    }
+}
+
+impl State {
+    fn sources(&mut self) -> Option<Arc<Sources>> {
+        let new = self.new_sources.as_ref()?;
+        Some(Arc::clone(
+            self.sources.get_or_insert_with(|| Arc::new(new())),
+        ))
+    }
+
+    fn attempt(&mut self, id: Uuid) -> Option<&mut Attempt> {
+        let attempt = self.attempt.as_mut().filter(|attempt| attempt.id == id)?;
+        attempt.asked_at = Instant::now();
+        Some(attempt)
+    }
+}
+
+impl Participant {
+    pub(crate) fn start(backups: &Backups, store: Store, new_sources: NewSources) -> Arc<Self> {
+        let participant = Arc::new(Self {
+            backups: backups.clone(),
+            consolidator: Consolidator::new(backups.metadata.clone(), store.clone()),
+            store,
+            state: Mutex::new(State {
+                new_sources: Some(new_sources),
+                sources: None,
+                attempt: None,
+            }),
+            counts: Arc::default(),
+        });
+        // The mesh outlives the logs, and must not keep them open.
+        let serving = Arc::downgrade(&participant);
+        backups.mesh.serve_questions(move |question: Question| {
+            let participant = serving.upgrade();
+            async move { participant?.answer(question).await }
+        });
+        participant
+    }
+
+    pub(crate) fn counts(&self) -> Arc<Counts> {
+        Arc::clone(&self.counts)
+    }
+
+    pub(crate) async fn run(&self) {
+        let upkeep = async {
+            loop {
+                self.review(&self.backups.metadata.image());
+                sleep(UPKEEP_INTERVAL).await;
+            }
+        };
+        tokio::select! {
+            () = upkeep => {}
+            () = self.consolidator.run() => {}
+        }
+    }
+
+    pub(crate) fn stop(&self) {
+        let mut state = self.state.lock();
+        (state.attempt, state.sources, state.new_sources) = (None, None, None);
+        self.consolidator.clear();
+    }
+
+    /// Retention waits for the store only while this cluster writes to a timeline.
+    fn review(&self, image: &Image) {
+        let mut state = self.state.lock();
+        let is_forgotten = |attempt: &mut Attempt| attempt.asked_at.elapsed() > ATTEMPT_TIMEOUT;
+        state.attempt.take_if(is_forgotten);
+        let timeline = image.archive.timeline.as_ref();
+        if self.backups.is_enabled() && timeline.is_some_and(|of| !of.has_collided) {
+            state.sources();
+        } else if state.attempt.is_none() {
+            state.sources = None;
+            self.consolidator.clear();
+        }
+    }
+
+    async fn answer(self: Arc<Self>, question: Question) -> Option<Bytes> {
+        Some(match question {
+            Question::Close {
+                attempt,
+                store,
+                hold,
+            } => Postcard::encode(&self.close(attempt, &store, hold)),
+            Question::Open { attempt } => Postcard::encode(&self.open(attempt)?),
+            Question::Note { attempt } => Postcard::encode(&self.note(attempt).await?),
+            Question::Upload {
+                attempt,
+                timeline,
+                now_ms,
+                tasks,
+            } => {
+                self.begin_upload(attempt, self.store.timeline(timeline), now_ms, tasks)?;
+                Postcard::encode(&self.poll(attempt).await?)
+            }
+            Question::Poll { attempt } => Postcard::encode(&self.poll(attempt).await?),
+            Question::End { attempt, outcome } => {
+                self.end(attempt, outcome);
+                Postcard::encode(&true)
+            }
+            Question::Observe => Postcard::encode(&self.backups.observed.get(&self.store)),
+        })
+    }
+
+    fn close(&self, id: Uuid, store: &str, hold: Duration) -> Result<(), String> {
+        if !self.backups.is_enabled() || store != self.store.identity() {
+            let this = self.backups.metadata.this_broker();
+            return Err(format!(
+                "broker {this} does not back up to {store}; start all brokers with the same settings"
+            ));
+        }
+        let mut state = self.state.lock();
+        state.attempt = None;
+        let sources = state.sources().ok_or("a broker is stopping")?;
+        let (now, hold) = (Instant::now(), hold.min(HOLD_MAX));
+        state.attempt = Some(Attempt {
+            id,
+            cut: self.backups.metadata.barrier().close(hold),
+            sources,
+            closed_at: now,
+            hold,
+            asked_at: now,
+            upload: None,
+        });
+        Ok(())
+    }
+
+    fn open(&self, id: Uuid) -> Option<bool> {
+        let mut state = self.state.lock();
+        let attempt = state.attempt(id)?;
+        let has_held = self.backups.metadata.barrier().open(attempt.cut);
+        let closed = attempt.closed_at.elapsed().min(attempt.hold);
+        let micros = u64::try_from(closed.as_micros()).unwrap_or(0);
+        self.counts
+            .closed_micros
+            .fetch_add(micros, Ordering::Relaxed);
+        self.counts.cuts.fetch_add(1, Ordering::Relaxed);
+        if !has_held {
+            self.counts.voided.fetch_add(1, Ordering::Relaxed);
+            state.attempt = None;
+        }
+        Some(has_held)
+    }
+
+    async fn note(&self, id: Uuid) -> Option<Noted> {
+        let (cut, sources) = {
+            let mut state = self.state.lock();
+            let attempt = state.attempt(id)?;
+            (attempt.cut, Arc::clone(&attempt.sources))
+        };
+        let image = self.backups.metadata.image();
+        let noting = sources.0.iter().map(|one| one.note(cut, image.clone()));
+        Some(join_all(noting).await.into_iter().flatten().collect())
+    }
+
+    fn begin_upload(&self, id: Uuid, to: Timeline, now_ms: i64, tasks: Vec<Task>) -> Option<()> {
+        let mut state = self.state.lock();
+        let attempt = state.attempt(id)?;
+        let (cut, sources) = (attempt.cut, Arc::clone(&attempt.sources));
+        let (done, result) = watch::channel(None);
+        let task = tokio::spawn(async move {
+            let uploaded = upload(&sources, cut, &to, now_ms, &tasks).await;
+            let failed = |error: archive::Error| Progress::Failed(error.to_string());
+            done.send_replace(Some(uploaded.map_or_else(failed, Progress::Done)));
+        });
+        attempt.upload = Some(Upload {
+            result,
+            _task: AbortOnDropHandle::new(task),
+        });
+        Some(())
+    }
+
+    async fn poll(&self, id: Uuid) -> Option<Progress> {
+        let mut result = self
+            .state
+            .lock()
+            .attempt(id)?
+            .upload
+            .as_ref()?
+            .result
+            .clone();
+        let Ok(done) = timeout(POLL_WAIT, result.wait_for(Option::is_some)).await else {
+            let failure = self.store.last_failure();
+            return Some(Progress::Running(failure.map(|error| error.to_string())));
+        };
+        let mut progress = done.ok()?.clone()?;
+        if let Progress::Done(Uploaded {
+            problem: none @ None,
+            ..
+        }) = &mut progress
+        {
+            *none = self.consolidator.problem();
+        }
+        Some(progress)
+    }
+
+    fn end(&self, id: Uuid, outcome: Option<Outcome>) {
+        let mut state = self.state.lock();
+        let attempt = state.attempt.take_if(|attempt| attempt.id == id);
+        if let (Some(attempt), Some(outcome)) = (attempt, outcome) {
+            for source in &attempt.sources.0 {
+                let ends = outcome.stored.iter().filter(|(log, _)| source.has(*log));
+                source.stored(&ends.copied().collect::<Vec<_>>());
+            }
+            self.consolidator
+                .want(Arc::clone(&attempt.sources), outcome);
+        }
+    }
+}
+
+async fn upload(
+    sources: &Sources,
+    cut: u64,
+    timeline: &Timeline,
+    now_ms: i64,
+    tasks: &[Task],
+) -> Result<Uploaded, archive::Error> {
+    let mut parcels = timeline.parcels(now_ms);
+    let mut uploaded = Uploaded::default();
+    let mut failed = std::collections::BTreeSet::new();
+    for task in tasks {
+        let log = task.position.log;
+        match async { sources.of(log)?.upload(cut, task, &mut parcels).await }.await {
+            Ok(covered) => uploaded.covered.push((log, covered)),
+            Err(source::Error::Store(error)) => return Err(error),
+            Err(error) => {
+                failed.insert(log);
+                if let source::Error::Disk(_) = error {
+                    uploaded.problem = Some(format!("{log}: {error}"));
+                }
+            }
+        }
+    }
+    uploaded.parcels = parcels.finish().await?;
+    for parcel in &mut uploaded.parcels {
+        parcel.pieces.retain(|piece| !failed.contains(&piece.log));
+    }
+    Ok(uploaded)
+}

@@ -1,0 +1,123 @@
+//! What the controller asks of the brokers for one point.
+
+use std::time::Duration;
+
+use archive::{Covered, Parcel, Position};
+use broker_metadata as metadata;
+use broker_peer::{Decode, Encode, Mesh, Service};
+use bytes::Bytes;
+use model::Epoch;
+use model::archive::{LogKey, ObjectName};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use uuid::Uuid;
+
+use crate::controller::Observation;
+use crate::source::Task;
+
+/// A broker answers [`Progress::Running`] after this time.
+pub(crate) const POLL_WAIT: Duration = Duration::from_secs(2);
+const OBSERVATION_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The steps of one attempt, in their order.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) enum Question {
+    /// Ends any earlier attempt. The answer is `Result<(), String>`.
+    Close {
+        attempt: Uuid,
+        store: String,
+        hold: Duration,
+    },
+    /// The answer is whether the barrier stayed closed.
+    Open { attempt: Uuid },
+    /// The answer is [`Noted`].
+    Note { attempt: Uuid },
+    /// The answer is [`Progress`].
+    Upload {
+        attempt: Uuid,
+        timeline: Uuid,
+        now_ms: i64,
+        tasks: Vec<Task>,
+    },
+    /// The answer is [`Progress`].
+    Poll { attempt: Uuid },
+    /// The answer is `true`.
+    End {
+        attempt: Uuid,
+        outcome: Option<Outcome>,
+    },
+    /// For the controller. The answer is an [`Observation`].
+    Observe,
+}
+
+/// Each position, with a partition's leader epoch.
+pub(crate) type Noted = Vec<(Position, Option<Epoch>)>;
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) enum Progress {
+    /// With the store's latest failure, while the broker retries.
+    Running(Option<String>),
+    Done(Uploaded),
+    Failed(String),
+}
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Uploaded {
+    pub(crate) parcels: Vec<Parcel>,
+    /// A log that could not be uploaded is missing here, and has no piece.
+    pub(crate) covered: Vec<(LogKey, Covered)>,
+    /// Why a log could not be read, or why slabs cannot be written.
+    pub(crate) problem: Option<String>,
+}
+
+/// What a point means for the logs of one broker.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Outcome {
+    pub(crate) timeline: Uuid,
+    pub(crate) now_ms: i64,
+    /// The ends of the heads.
+    pub(crate) stored: Vec<(LogKey, i64)>,
+    pub(crate) wanted: Vec<Want>,
+}
+
+/// A log that needs slabs up to `end`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Want {
+    pub(crate) log: LogKey,
+    pub(crate) end: i64,
+    /// The manifest at the cut. A later one may have met the request already.
+    pub(crate) seen: Option<ObjectName>,
+}
+
+/// JSON would take several times the space for the positions of all partitions.
+pub(crate) struct Postcard;
+
+impl broker_peer::Question for Question {
+    const SERVICE: Service = Service::Backup;
+    type Codec = Postcard;
+}
+
+impl<T: Serialize> Encode<T> for Postcard {
+    fn encode(value: &T) -> Bytes {
+        postcard::to_allocvec(value).unwrap_or_default().into()
+    }
+}
+
+impl<T: DeserializeOwned> Decode<T> for Postcard {
+    fn decode(bytes: Bytes) -> Option<T> {
+        postcard::from_bytes(&bytes).ok()
+    }
+}
+
+/// What the controller knows beyond the metadata.
+pub(crate) async fn observation(mesh: &Mesh, metadata: &metadata::Handle) -> Observation {
+    let Some(controller) = metadata.active_controller() else {
+        return Observation::of_problem("the cluster has no controller; start its brokers".into());
+    };
+    let asked = mesh.ask_within(controller, &Question::Observe, OBSERVATION_TIMEOUT);
+    asked.await.unwrap_or_else(|_| {
+        Observation::of_problem(format!(
+            "the controller, broker {controller}, does not answer or has no object store; check that it runs with the same settings"
+        ))
+    })
+}

@@ -1,0 +1,170 @@
+//! The backup's status, from the metadata and from what the controller has seen.
+
+use api::admin::{
+    BackupGap, BackupPoint, BackupState, BackupStatus, NamedBackup, NamedBackupState,
+};
+use machine::metadata::archive::{Backup, LEVEL, Timeline};
+use machine::metadata::feature;
+use machine::metadata::image::Image;
+use model::archive::{PointRef, Window};
+
+use crate::controller::Observation;
+use crate::settings::{Schedule, millis};
+
+/// A problem counts once a point is this much later than its interval. Before that it may be one retried request.
+const LATE_MS: i64 = 5_000;
+
+pub(crate) fn of(
+    image: &Image,
+    store: Option<&str>,
+    schedule: Option<&Schedule>,
+    seen: Observation,
+    now_ms: i64,
+) -> BackupStatus {
+    let timeline = image.archive.timeline.as_deref();
+    let timeline = timeline.filter(|of| Some(of.store.as_str()) == store);
+    let unused = Window::default();
+    let window = timeline.map_or(&unused, |timeline| &timeline.window);
+    let (state, problem) = match schedule {
+        None => (BackupState::Off, seen.problem.clone()),
+        Some(_) if image.level < LEVEL => (BackupState::Failing, Some(level_too_low())),
+        Some(schedule) => state(timeline, schedule, &seen, now_ms),
+    };
+    let gap = |gap: &model::archive::Gap| BackupGap {
+        from_ms: gap.from_ms,
+        to_ms: gap.to_ms,
+    };
+    let backups = image.archive.backups.iter();
+    let backups = backups.map(|(name, backup)| named(image, name, backup, now_ms));
+    BackupStatus {
+        state,
+        problem: problem.or(seen.lasting).or(seen.store_fault),
+        store: store.map(str::to_owned),
+        timeline: timeline.map(|timeline| timeline.id.to_string()),
+        interval_ms: schedule.map_or(0, |of| millis(of.interval).unsigned_abs()),
+        window_ms: schedule.map_or(0, |of| millis(of.window).unsigned_abs()),
+        now_ms,
+        oldest: window.oldest.map(point),
+        newest: window.newest.map(point),
+        newest_whole: window.newest_whole.map(point),
+        gaps: window.gaps.iter().map(gap).collect(),
+        behind: seen.behind,
+        behind_count: seen.behind_count,
+        incomplete_count: seen.incomplete_count,
+        backups: backups.collect(),
+    }
+}
+
+fn state(
+    timeline: Option<&Timeline>,
+    schedule: &Schedule,
+    seen: &Observation,
+    now_ms: i64,
+) -> (BackupState, Option<String>) {
+    if timeline.is_some_and(|timeline| timeline.has_collided) {
+        let problem = "a copy of this cluster, such as one from volume snapshots, writes to the same timeline; run `millrace backup new-timeline` on this cluster";
+        return (BackupState::Collided, Some(problem.to_owned()));
+    }
+    let window = timeline.map(|timeline| &timeline.window);
+    let newest = window.and_then(|window| window.newest);
+    let age_ms = newest.map(|newest| now_ms - newest.time_ms);
+    let is_late = age_ms.is_none_or(|age| age > millis(schedule.interval) + LATE_MS);
+    let problem = seen.problem.clone();
+    match age_ms {
+        _ if is_late && problem.is_some() => (BackupState::Failing, problem),
+        None => (BackupState::Starting, None),
+        Some(age) if age > schedule.overdue_ms() => (BackupState::Stale, None),
+        Some(_) if window.and_then(|of| of.newest_whole) != newest => {
+            (BackupState::Partial, problem)
+        }
+        Some(_) => (BackupState::Current, None),
+    }
+}
+
+fn level_too_low() -> String {
+    let (name, level) = (feature::NAME, LEVEL.0);
+    format!(
+        "a backup needs level {level} of {name}; when every broker has the new build, raise it with kafka-features upgrade --feature {name}={level}"
+    )
+}
+
+pub(crate) fn named(image: &Image, name: &str, backup: &Backup, now_ms: i64) -> NamedBackup {
+    let timeline = image.archive.timeline.as_deref();
+    let keep_until_ms = backup.taken.and_then(|(_, at)| backup.keep_until_ms(at));
+    let is_listed = |timeline: &Timeline| {
+        let mut named = timeline.window.named.iter();
+        named.any(|of| of.asked == backup.asked && of.name == name)
+    };
+    let state = match (backup.taken, timeline) {
+        (None, _) => NamedBackupState::Pending,
+        (Some((id, _)), Some(timeline)) if id == timeline.id => {
+            if is_listed(timeline) && keep_until_ms.is_none_or(|until| until >= now_ms) {
+                NamedBackupState::Ready
+            } else {
+                NamedBackupState::Expired
+            }
+        }
+        (Some(_), _) => NamedBackupState::EarlierTimeline,
+    };
+    NamedBackup {
+        name: name.to_owned(),
+        state,
+        timeline: backup.taken.map(|(timeline, _)| timeline.to_string()),
+        point: backup.taken.map(|(_, at)| point(at)),
+        keep_ms: backup.keep_ms,
+        keep_until_ms,
+    }
+}
+
+fn point(point: PointRef) -> BackupPoint {
+    BackupPoint {
+        number: point.number,
+        time_ms: point.time_ms,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use super::*;
+
+    #[test]
+    fn a_problem_counts_only_when_a_point_is_late() {
+        let newest = Some(PointRef {
+            number: 1,
+            time_ms: 0,
+        });
+        let schedule = Schedule::read(&BTreeMap::new()).unwrap();
+        let cases = [
+            (None, None, 0, false, BackupState::Starting),
+            (None, None, 0, true, BackupState::Failing),
+            (newest, newest, 9_000, true, BackupState::Current),
+            (newest, None, 9_000, false, BackupState::Partial),
+            (newest, newest, 16_000, true, BackupState::Failing),
+            (newest, newest, 16_000, false, BackupState::Current),
+            (newest, newest, 61_000, false, BackupState::Stale),
+        ];
+        for (newest, newest_whole, now_ms, has_problem, expected) in cases {
+            let timeline = Timeline {
+                id: uuid::Uuid::nil(),
+                store: String::new(),
+                began_ms: 0,
+                recoveries: 0,
+                writers: Vec::new(),
+                recorded: newest,
+                window: Window {
+                    newest,
+                    newest_whole,
+                    ..Window::default()
+                },
+                has_collided: false,
+            };
+            let seen = Observation {
+                problem: has_problem.then(String::new),
+                ..Observation::default()
+            };
+            assert_eq!(state(Some(&timeline), &schedule, &seen, now_ms).0, expected);
+        }
+    }
+}

@@ -1,0 +1,274 @@
+//! What the metadata keep about the object store: the timeline, its window, named backups, and each log's manifest.
+//!
+//! A manifest is published here and not by a point. So a point's cut names only manifests that were finished before it.
+
+use std::sync::Arc;
+
+use imbl::OrdMap;
+use model::archive::{LogKey, ManifestRef, ObjectName, PointRef, Window};
+use model::{BrokerId, Epoch};
+use serde::{Deserialize, Serialize};
+use uuid::Uuid;
+
+use super::command::{Refusal, Reply};
+use super::feature::Level;
+use super::image::{Image, QueueKind};
+use super::partition;
+
+pub const LEVEL: Level = Level(10);
+/// Each point lists the named backups.
+pub const BACKUPS_MAX: usize = 1_000;
+pub const NAME_BYTES_MAX: usize = 253;
+/// A deposed controller's point may land after several later controllers have begun.
+const WRITERS_MAX: usize = 16;
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Archive {
+    pub timeline: Option<Arc<Timeline>>,
+    #[serde(default, with = "super::image::pairs")]
+    pub manifests: OrdMap<LogKey, ManifestRef>,
+    #[serde(default)]
+    pub backups: OrdMap<Arc<str>, Backup>,
+}
+
+/// The series of points that this cluster writes.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Timeline {
+    pub id: Uuid,
+    /// The store's URL and endpoint. Another store gets another timeline.
+    pub store: String,
+    pub began_ms: i64,
+    /// [`Image::recoveries`] at the beginning. A forced recovery may lose the record of points, so it ends the timeline.
+    pub recoveries: u64,
+    /// The latest controllers. A point of any other writer is from a copy of this cluster.
+    pub writers: Vec<Uuid>,
+    /// The last point that was written, whether it can be restored or not.
+    pub recorded: Option<PointRef>,
+    pub window: Window,
+    /// A copy of this cluster writes to the same timeline. This cluster neither uploads nor deletes.
+    pub has_collided: bool,
+}
+
+/// A request to keep one point beyond the window.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Backup {
+    /// The index of the entry that asked for it.
+    pub asked: u64,
+    /// From the point's time on. `None` keeps it until it is deleted.
+    pub keep_ms: Option<i64>,
+    /// The first whole point after the request, and its timeline.
+    pub taken: Option<(Uuid, PointRef)>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Request {
+    /// A controller begins to write. `fresh` is the id of the timeline if a new one is needed.
+    Begin {
+        writer: Uuid,
+        store: String,
+        fresh: Uuid,
+    },
+    /// The store has this point.
+    Record {
+        timeline: Uuid,
+        point: PointRef,
+        window: Window,
+    },
+    Collide {
+        timeline: Uuid,
+    },
+    /// Leaves the timeline and its objects as they are. The next point begins a new one.
+    Abandon {
+        timeline: Uuid,
+    },
+    /// A publication that is no longer valid is skipped.
+    Publish {
+        publications: Vec<Publication>,
+    },
+    /// Forgets these manifests, if they are still the published ones.
+    Withdraw {
+        manifests: Vec<(LogKey, ObjectName)>,
+    },
+    /// Asks for a named backup, or changes for how long it is kept.
+    Name {
+        name: String,
+        keep_ms: Option<i64>,
+    },
+    Forget {
+        name: String,
+    },
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Publication {
+    pub log: LogKey,
+    pub by: BrokerId,
+    /// Of a partition.
+    pub leader_epoch: Option<Epoch>,
+    /// The manifest that this one replaces.
+    pub before: Option<ObjectName>,
+    pub manifest: ManifestRef,
+    /// The earliest deadline of the new objects.
+    pub deadline_ms: i64,
+}
+
+impl Archive {
+    pub fn is_unused(&self) -> bool {
+        self.timeline.is_none() && self.manifests.is_empty() && self.backups.is_empty()
+    }
+
+    fn timeline_mut(&mut self, id: Uuid) -> Option<&mut Timeline> {
+        let timeline = self.timeline.as_mut().filter(|timeline| timeline.id == id);
+        timeline.map(Arc::make_mut)
+    }
+
+    fn manifest_object(&self, log: LogKey) -> Option<ObjectName> {
+        self.manifests.get(&log).map(|manifest| manifest.object)
+    }
+}
+
+impl Backup {
+    pub fn keep_until_ms(&self, point: PointRef) -> Option<i64> {
+        self.keep_ms.map(|keep| point.time_ms.saturating_add(keep))
+    }
+}
+
+pub(super) fn carry_out(
+    image: &mut Image,
+    request: Request,
+    now_ms: i64,
+) -> Result<Reply, Refusal> {
+    match request {
+        Request::Begin {
+            writer,
+            store,
+            fresh,
+        } => begin(image, writer, (store, fresh), now_ms),
+        Request::Record {
+            timeline,
+            point,
+            window,
+        } => record(&mut image.archive, timeline, point, window),
+        Request::Collide { timeline } => {
+            if let Some(timeline) = image.archive.timeline_mut(timeline) {
+                timeline.has_collided = true;
+            }
+        }
+        Request::Abandon { timeline } => {
+            if image.archive.timeline_mut(timeline).is_some() {
+                abandon(&mut image.archive);
+            }
+        }
+        Request::Publish { publications } => {
+            for publication in publications {
+                if is_valid(image, &publication, now_ms) {
+                    let Publication { log, manifest, .. } = publication;
+                    image.archive.manifests.insert(log, manifest);
+                }
+            }
+        }
+        Request::Withdraw { manifests } => {
+            for (log, object) in manifests {
+                if image.archive.manifest_object(log) == Some(object) {
+                    image.archive.manifests.remove(&log);
+                }
+            }
+        }
+        Request::Name { name, keep_ms } => name_backup(image, &name, keep_ms)?,
+        Request::Forget { name } => drop(image.archive.backups.remove(name.as_str())),
+    }
+    Ok(Reply::Done)
+}
+
+fn begin(image: &mut Image, writer: Uuid, (store, fresh): (String, Uuid), now_ms: i64) {
+    let (archive, recoveries) = (&mut image.archive, image.recoveries);
+    let is_other = |of: &Arc<Timeline>| of.store != store || of.recoveries != recoveries;
+    if archive.timeline.as_ref().is_some_and(is_other) {
+        abandon(archive);
+    }
+    let timeline = archive.timeline.get_or_insert_with(|| {
+        Arc::new(Timeline {
+            id: fresh,
+            store,
+            began_ms: now_ms,
+            recoveries,
+            writers: Vec::new(),
+            recorded: None,
+            window: Window::default(),
+            has_collided: false,
+        })
+    });
+    let writers = &mut Arc::make_mut(timeline).writers;
+    if !writers.contains(&writer) {
+        writers.push(writer);
+    }
+    if writers.len() > WRITERS_MAX {
+        writers.remove(0);
+    }
+}
+
+fn abandon(archive: &mut Archive) {
+    archive.timeline = None;
+    archive.manifests.clear();
+}
+
+fn record(archive: &mut Archive, id: Uuid, point: PointRef, window: Window) {
+    let is_newer = |timeline: &&mut Timeline| timeline.recorded < Some(point);
+    let Some(timeline) = archive.timeline_mut(id).filter(is_newer) else {
+        return;
+    };
+    timeline.recorded = Some(point);
+    timeline.window = window.clone();
+    for named in window.named {
+        let backup = archive.backups.get(named.name.as_str()).copied();
+        if let Some(backup) = backup.filter(|of| of.asked == named.asked && of.taken.is_none()) {
+            let taken = Some((id, named.point));
+            let name = named.name.into();
+            archive.backups.insert(name, Backup { taken, ..backup });
+        }
+    }
+}
+
+fn is_valid(image: &Image, publication: &Publication, now_ms: i64) -> bool {
+    let Publication { log, by, .. } = *publication;
+    let is_owner = match log {
+        LogKey::Metadata => true,
+        LogKey::Shard(shard) => image.shards.contains_key(&shard),
+        LogKey::Classic(id) => image
+            .indexes()
+            .queues
+            .get(id)
+            .is_some_and(|queue| queue.kind == QueueKind::Classic { home: by }),
+        LogKey::Partition(at) => partition::find(image, at.topic, at.partition).is_ok_and(|of| {
+            of.leader == Some(by) && Some(of.leader_epoch) == publication.leader_epoch
+        }),
+    };
+    let timeline = image.archive.timeline.as_ref();
+    is_owner
+        && now_ms < publication.deadline_ms
+        && image.archive.manifest_object(log) == publication.before
+        && timeline.is_some_and(|of| of.id == publication.manifest.object.timeline)
+}
+
+fn name_backup(image: &mut Image, name: &str, keep_ms: Option<i64>) -> Result<(), Refusal> {
+    let is_allowed = |c: char| c.is_ascii_alphanumeric() || "._-/".contains(c);
+    if name.is_empty() || name.len() > NAME_BYTES_MAX || !name.chars().all(is_allowed) {
+        return Err(Refusal::InvalidArgument(format!(
+            "a backup's name has 1 to {NAME_BYTES_MAX} letters, digits, '.', '_', '-' and '/'"
+        )));
+    }
+    let backups = &mut image.archive.backups;
+    let before = backups.get(name).copied();
+    if before.is_none() && backups.len() >= BACKUPS_MAX {
+        return Err(Refusal::InvalidArgument(format!(
+            "the cluster has {BACKUPS_MAX} named backups, which is the limit; delete expired ones"
+        )));
+    }
+    let backup = Backup {
+        asked: before.map_or(image.index, |before| before.asked),
+        keep_ms,
+        taken: before.and_then(|before| before.taken),
+    };
+    backups.insert(name.into(), backup);
+    Ok(())
+}
