@@ -22,7 +22,8 @@ def verbs(path=()):
 
 
 def form(words):
-    if {"--dry-run", "--help", "-h"} & set(words):
+    # `restore cluster` has no other form than a dry run.
+    if {"--dry-run", "--help", "-h"} & set(words) and words[:2] != ["restore", "cluster"]:
         return None
     return next((value for flag, value in pairwise(words) if flag in ("-o", "--output")), "table")
 
