@@ -248,7 +248,12 @@ def test_a_session_without_a_refresh_token_ends_with_its_key(provider, cluster, 
     provider.set(key="key5")
     # A token with the new key makes the broker fetch the keys.
     until("the new key", lambda: status(cluster, f"{origin(cluster, 0)}/api/whoami", provider.token("rabbitmq.tag:management")) == 200)
-    until("the end of the session", lambda: "/login" in page.goto(f"{origin(cluster, 0)}/console/").url)
+
+    def is_asked_to_log_in():
+        page.goto(f"{origin(cluster, 0)}/console/")
+        return "/login" in page.url
+
+    until("the end of the session", is_asked_to_log_in)
 
 
 def test_a_logout_needs_no_provider(provider, cluster, page):
