@@ -198,7 +198,7 @@ WITHOUT_EFFECT = {
         x-max-in-memory-length x-max-length x-max-length-bytes x-max-parked x-max-priority x-message-ttl x-millrace-ledger x-modulus-hash x-nack-counts x-first-death- x-former-type x-last-death- x-millrace-arriving
         x-overflow x-parked-from x-priority x-queue-leader-locator x-queue-master-locator x-queue-mode x-queue-version x-quorum-initial-group-size
         x-random x-reason x-recent-history x-recent-history-length x-recent-history-no-store x-record-key x-restored-from x-retain-bytes x-schema-check x-schema-mode
-        x-schema-subject x-single-active-consumer x-source-headers x-source-key x-source-offset x-stream-filter x-stream-filter-size-bytes
+        x-schema-subject x-single-active-consumer x-source- x-source-headers x-source-key x-source-offset x-stream-filter x-stream-filter-size-bytes
         x-stream-filter-value x-stream-match-unfiltered x-stream-max-segment-size-bytes x-stream-offset x-stream-partition
     """.split(),
 }
