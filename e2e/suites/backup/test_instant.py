@@ -4,6 +4,7 @@ import contextlib
 import json
 import os
 import random
+import shutil
 import threading
 import time
 
@@ -150,6 +151,7 @@ class Instant(Case):
                     self.check_events(restored, load, point["time_ms"])
                 finally:
                     restored.kill()
+                    shutil.rmtree(restored.brokers[0].data)
 
     def kill_in_turn(self, cluster, load, kills):
         for turn in range(kills):
