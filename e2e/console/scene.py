@@ -6,8 +6,12 @@ from typing import Any
 from urllib.parse import quote, urlsplit
 
 import pika
-from clients import PAGES, Tab
+from clients import PAGES as ALL_PAGES
+from clients import Tab
 from harness import DEADLINE_S, Cluster, until
+
+# The other pages need an object store, and test_backups.py visits them.
+PAGES = ALL_PAGES - {"backup-new", "backup-delete", "restore", "restore-job", "restore-finish"}
 
 
 def poison(channel: Any, queue: str, count: int) -> None:

@@ -172,7 +172,7 @@ ROWS = [
 
 # These need a tag, and no right to an object replaces it.
 BY_TAG = {
-    "console": "drain effect user-edit user-delete permission policy policy-delete definitions".split(),
+    "console": "drain effect user-edit user-delete permission policy policy-delete definitions backup-new backup-delete restore restore-job restore-finish".split(),
     "management": [
         *("PUT /alarms/memory", "PUT /alarms/disk", "DELETE /auth/attempts/{node}", "POST /definitions", "POST /definitions/{vhost}", "POST /users/bulk-delete"),
         *("DELETE /topic-permissions/{vhost}/{user}/{exchange}", "POST /vhosts/{vhost}/deletion/protection", "DELETE /vhosts/{vhost}/deletion/protection"),
@@ -200,5 +200,6 @@ WITHOUT_EFFECT = {
         x-random x-reason x-recent-history x-recent-history-length x-recent-history-no-store x-record-key x-restored-from x-retain-bytes x-schema-check x-schema-mode
         x-schema-subject x-single-active-consumer x-source- x-source-headers x-source-key x-source-offset x-stream-filter x-stream-filter-size-bytes
         x-stream-filter-value x-stream-match-unfiltered x-stream-max-segment-size-bytes x-stream-offset x-stream-partition
+        x-tiering x-tiering-delete-on-disable x-tiering-local-bytes x-tiering-local-ms
     """.split(),
 }

@@ -211,7 +211,7 @@ impl Opening {
 
     /// The API without its login, for the console, which checks each user's rights itself.
     pub fn unguarded(&self) -> Router {
-        Router::new().fallback(answer).with_state(self.clone())
+        restore::routes().fallback(answer).with_state(self.clone())
     }
 }
 

@@ -19,6 +19,8 @@ const ANSWER_BYTES_MAX: usize = 256 << 20;
 /// For a part of a page that may be missing.
 const OPTIONAL_TIMEOUT: Duration = Duration::from_secs(2);
 pub(crate) const READ_TIMEOUT: Duration = Duration::from_secs(15);
+/// Longer than the time in which the brokers read a point, so that their cause is shown.
+const PREVIEW_TIMEOUT: Duration = Duration::from_secs(30);
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(120);
 
 #[derive(Clone, Copy)]
@@ -94,6 +96,20 @@ impl Visit {
             path,
             serde_json::to_vec(body).unwrap_or_default(),
             READ_TIMEOUT,
+        )?)
+    }
+
+    /// The dry run of a PUT.
+    pub(crate) fn preview<T: DeserializeOwned>(
+        &self,
+        path: &Path,
+        body: &impl Serialize,
+    ) -> Result<T> {
+        parse(&self.call(
+            Method::PUT,
+            &path.clone().with("dry_run", "true"),
+            serde_json::to_vec(body).unwrap_or_default(),
+            PREVIEW_TIMEOUT,
         )?)
     }
 

@@ -1,6 +1,7 @@
 //! Every path below `/console/`, with the role that it needs. Rights on single objects are checked by each page.
 
 mod access;
+mod backup;
 mod broker;
 mod connection;
 mod contract;
@@ -93,6 +94,22 @@ const ROUTES: &[Route] = &[
     page("brokers", "brokers", broker::list).needs(Role::Monitoring),
     page("drain", "brokers", broker::drain_form)
         .post(broker::drain)
+        .needs(Role::Administrator),
+    page("backups", "backups", backup::show).needs(Role::Monitoring),
+    page("backup-new", "backups", backup::named::form)
+        .post(backup::named::create)
+        .needs(Role::Administrator),
+    page("backup-delete", "backups", backup::named::delete_form)
+        .post(backup::named::delete)
+        .needs(Role::Administrator),
+    page("restore", "backups", backup::restore::form)
+        .post(backup::restore::start)
+        .needs(Role::Administrator),
+    page("restore-job", "backups", backup::job::show)
+        .post(backup::job::cancel)
+        .needs(Role::Monitoring),
+    page("restore-finish", "backups", backup::hold::form)
+        .post(backup::hold::finish)
         .needs(Role::Administrator),
     page("schemas", "schemas", schema::list),
     page("schema", "schemas", schema::show),

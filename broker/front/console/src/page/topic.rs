@@ -7,6 +7,7 @@ use machine::access::acl::Operation;
 use machine::metadata::contract;
 use machine::metadata::failure::named;
 
+use super::backup::tier::Tiers;
 use super::{manifest, map, setting, trouble};
 use crate::access::topic_behind;
 use crate::object::{Kind, Object};
@@ -59,8 +60,10 @@ pub(super) fn show(visit: &Visit) -> Result<Page> {
         visit.history(HistoryOf::Topic(topic.name.clone())),
     );
     let letters = figures.and_then(|of| of.dead_letters);
+    let tiers = Tiers::of(visit, object);
     let page = Page::of(object)
         .badge(state(visit, object))
+        .badge(tiers.badge())
         .action(
             visit
                 .access
@@ -81,6 +84,7 @@ pub(super) fn show(visit: &Visit) -> Result<Page> {
             Tile::new("Dead letters", count(letters.records)).link(object.link("letters"))
         }))
         .tile(Tile::new("Size", known(figures, |of| bytes(of.bytes))).note("of one replica"))
+        .tile(tiers.tile())
         .tile(Tile::new(
             "Produced",
             known(figures.and_then(|of| of.rate_in), rate),
@@ -109,7 +113,7 @@ pub(super) fn show(visit: &Visit) -> Result<Page> {
                 .may(Operation::DescribeConfigs, object)
                 .then(|| setting::of_topic(visit, object).half()),
         )
-        .card(Card::new("Partitions").add(partitions(visit, object, &topic)))
+        .card(Card::new("Partitions").add(partitions(visit, object, &topic, &tiers)))
         .card(super::access::card(visit, object))
         .command(object.command("show"));
     Ok(manifest::finish(visit, object, page))
@@ -158,7 +162,7 @@ fn consumers(visit: &Visit, topic: Object<'_>) -> Table {
         })
 }
 
-fn partitions(visit: &Visit, object: Object<'_>, topic: &Topic) -> Table {
+fn partitions(visit: &Visit, object: Object<'_>, topic: &Topic, tiers: &Tiers) -> Table {
     let offsets: Vec<PartitionOffsets> = visit
         .get_soon(&object.admin_path().and("offsets"))
         .unwrap_or_default();
@@ -168,6 +172,7 @@ fn partitions(visit: &Visit, object: Object<'_>, topic: &Topic) -> Table {
         "Replicas",
         "In sync",
         ">Start offset",
+        ">Tiered up to",
         ">End offset",
     ])
     .page(visit, "partitions", &topic.partitions, |partition| {
@@ -193,6 +198,7 @@ fn partitions(visit: &Visit, object: Object<'_>, topic: &Topic) -> Table {
                 (missing > 0).then(|| Span::badge(Tone::Warning, format!("{missing} missing")))
             ],
             known(offsets.start, count),
+            tiers.end(partition.partition),
             known(offsets.end, count),
         ]
     })

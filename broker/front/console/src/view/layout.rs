@@ -66,6 +66,7 @@ const NAVIGATION: [(&str, &[Entry]); 4] = [
                 "Brokers",
                 "M3 3h14v6H3zM3 11h14v6H3zM6 6h1M6 14h1",
             ),
+            ("backups", "Backups", "M2 4h16v4H2zM4 8v8h12V8M8 11h4"),
             (
                 "connections",
                 "Connections",
@@ -86,7 +87,7 @@ const NAVIGATION: [(&str, &[Entry]); 4] = [
 ];
 
 /// The sentence for each value of the parameter `done`. No text of an address is shown as a confirmation.
-const CONFIRMATIONS: [(&str, &str); 8] = [
+const CONFIRMATIONS: [(&str, &str); 9] = [
     ("created", "Created."),
     ("saved", "The change is saved."),
     ("deleted", "Deleted."),
@@ -95,6 +96,7 @@ const CONFIRMATIONS: [(&str, &str); 8] = [
     ("reset", "The group has its new offsets."),
     ("closed", "The connection is closed."),
     ("resolved", "Resolved."),
+    ("finished", "The restore is finished."),
 ];
 
 #[derive(Template)]
