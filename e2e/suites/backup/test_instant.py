@@ -1,4 +1,4 @@
-"""Every whole point is the cluster at one instant, also while brokers are killed."""
+"""Every whole point is the cluster at one instant, also while brokers are killed and the store misbehaves."""
 
 import contextlib
 import json
@@ -7,13 +7,25 @@ import random
 import shutil
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pika
+import proxy
+import wire
 from case import Case
-from confluent_kafka import KafkaException
+from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, KafkaException, TopicPartition
+from tiers import FEW_COORDINATORS, Topic
 from waiting import IS_SLOW, until
 
 RESTORES = int(os.environ.get("RESTORES", "200" if IS_SLOW else "6"))
+# A restore mostly waits, for the store and for its elections.
+RESTORES_AT_ONCE = 8
+# The share of requests that gets each fault.
+FAULT_RATE = 0.02
+TOPICS = {"debits": 2, "credits": 2, "effects": 1}
+TIERED = {"remote.storage.enable": "true", "local.retention.ms": 1, "segment.ms": 2000}
+# A process that starts while another thread tries a port would inherit that socket for a moment.
+LAUNCHING = threading.Lock()
 # An event passes these queues in turn. The consumer of the last has a ledger, and writes its effect to a topic.
 CHAIN = {"first": "classic", "second": "quorum", "third": "classic", "projection": "quorum"}
 PERSISTENT = pika.BasicProperties(delivery_mode=2)
@@ -29,6 +41,31 @@ def event(number):
 
 def number_of(body):
     return int(json.loads(body)["id"])
+
+
+def has_every_fault(counts):
+    return all(counts[fault] for fault in proxy.FAULTS)
+
+
+def read_topics(cluster):
+    """The committed values of each topic, through one consumer."""
+    settings = {"group.id": "unused", "enable.auto.commit": False, "enable.partition.eof": True, "auto.offset.reset": "error"}
+    consumer = Consumer(cluster.kafka | settings | {"isolation.level": "read_committed", "fetch.wait.max.ms": 20, "check.crcs": True})
+    values, unread = {topic: [] for topic in TOPICS}, {(topic, part) for topic, parts in TOPICS.items() for part in range(parts)}
+
+    def read_more():
+        while unread and (record := consumer.poll(0.5)) is not None:
+            if record.error():
+                assert record.error().code() == KafkaError._PARTITION_EOF, record.error()
+                unread.discard((record.topic(), record.partition()))
+            else:
+                values[record.topic()].append(record.value())
+        return not unread
+
+    with contextlib.closing(consumer):
+        consumer.assign([TopicPartition(topic, part, OFFSET_BEGINNING) for topic, part in unread])
+        until("the ends of the topics", read_more)
+    return values
 
 
 def peek(cluster, queue):
@@ -124,10 +161,11 @@ class Load:
 
 class Instant(Case):
     def test_no_point_is_torn_or_lacks_an_earlier_write(self):
-        store = self.folder()
-        cluster = self.backed_up(store, 3, {"min.insync.replicas": 2})
-        for topic, partitions in (("debits", 2), ("credits", 2), ("effects", 1)):
-            cluster.topic(topic, partitions)
+        store = self.remote()
+        store.proxy.rates = dict.fromkeys(proxy.FAULTS, FAULT_RATE)
+        cluster = self.backed_up(store, 3, FEW_COORDINATORS | {"min.insync.replicas": 2, "log.retention.check.interval.ms": 250})
+        for topic, partitions in TOPICS.items():
+            cluster.topic(topic, partitions, TIERED if topic == "debits" else {})
         for queue, kind in CHAIN.items():
             cluster.publish(queue, [], kind)
         consumers = [{"name": "projection", "accepts": [1], "queue": "projection"}]
@@ -135,23 +173,24 @@ class Instant(Case):
         load = Load(cluster)
         self.addCleanup(load.stop)
         until("the first transfer and effect", lambda: load.transfers and load.handled)
+        until("records that only the store has", lambda: Topic(cluster, "debits").offset(wire.EARLIEST_LOCAL) > 0)
         first = cluster.await_point()["number"]
         self.kill_in_turn(cluster, load, max(3, RESTORES // 16))
+        until("every fault in the backup", lambda: has_every_fault(store.proxy.counts))
         load.stop()
         cluster.kill()
 
         store.verify()
         points = [point for point in store.points() if point["number"] >= first and point["state"] == "whole"]
         self.assertGreaterEqual(len(points), RESTORES)
-        for point in (points[at * len(points) // RESTORES] for at in range(RESTORES)):
+        chosen = [points[at * len(points) // RESTORES] for at in range(RESTORES)]
+        before, pool = store.proxy.counts.copy(), ThreadPoolExecutor(RESTORES_AT_ONCE)
+        self.addCleanup(pool.shutdown, cancel_futures=True)
+        checks = [pool.submit(self.check_point, store, load, point, at % 2 == 1) for at, point in enumerate(chosen)]
+        for point, check in zip(chosen, checks, strict=True):
             with self.subTest(point=point):
-                restored = self.restored(store, point=point)
-                try:
-                    self.check_transfers(restored, load, point["time_ms"])
-                    self.check_events(restored, load, point["time_ms"])
-                finally:
-                    restored.kill()
-                    shutil.rmtree(restored.brokers[0].data)
+                check.result()
+        self.assertTrue(has_every_fault(store.proxy.counts - before), store.proxy.counts - before)
 
     def kill_in_turn(self, cluster, load, kills):
         for turn in range(kills):
@@ -160,20 +199,40 @@ class Instant(Case):
             broker.start()
             transfers, handled = len(load.transfers), len(load.handled)
             until("the clients", lambda t=transfers, h=handled: len(load.transfers) > t and len(load.handled) > h)
-            for _ in range(RESTORES // kills // 2 + 1):
-                cluster.await_point()
+            for _ in range(RESTORES // kills + 1):
+                last = cluster.status()["newest_whole"]["number"]
+                cluster.await_status("a whole point", lambda status, last=last: status["newest_whole"]["number"] > last)
 
-    def check_transfers(self, restored, load, time_ms):
-        until("the end of the open transaction", lambda: not restored.admin("GET", "transactions?open=true")["transactions"])
-        debits, credits = (sorted(int(value) for part in range(2) for value in restored.values(topic, part)) for topic in ("debits", "credits"))
+    def check_point(self, store, load, point, has_store):
+        """With a store of its own the new cluster reads tiered records from its parent's. Without one it copies them first."""
+        own = self.folder().settings("millrace.object.store.") if has_store else {}
+        with LAUNCHING:
+            restored = self.restoring(store, settings=FEW_COORDINATORS | own, point=point)
+            restored.launch()
+        try:
+            until("the restored broker", restored.brokers[0].is_ready)
+            until("the end of the open transaction", lambda: not restored.admin("GET", "transactions?open=true")["transactions"])
+            values = read_topics(restored)
+            self.check_transfers(values, load, point["time_ms"])
+            self.check_events(restored, values["effects"], load, point["time_ms"])
+        except AssertionError as error:
+            error.add_note(restored.tails())
+            raise
+        finally:
+            restored.kill()
+            shutil.rmtree(restored.brokers[0].data, ignore_errors=True)
+
+    def check_transfers(self, values, load, time_ms):
+        debits, credits = (sorted(map(int, values[topic])) for topic in ("debits", "credits"))
         self.assertEqual(debits, credits, "a transaction is torn")
         self.assertEqual(len(debits), len(set(debits)))
         self.assertEqual(load.aborted & set(debits), set())
         self.assertEqual({number for number, at in load.transfers.items() if at < time_ms} - set(debits), set(), "commits are lost")
-        self.assertTrue(all(number <= min((n for n, at in load.transfers.items() if at > time_ms), default=number) for number in debits), "commits from after the point")
+        under_way = min((number for number, at in load.transfers.items() if at > time_ms), default=load.next_transfer)
+        self.assertEqual([number for number in debits if number > under_way], [], "commits from after the point")
 
-    def check_events(self, restored, load, time_ms):
-        effects = {number_of(value) for value in restored.values("effects")}
+    def check_events(self, restored, records, load, time_ms):
+        effects = set(map(number_of, records))
         self.assertLessEqual(restored.admin("GET", "ledgers/projection@1")["receipts"], len(effects), "a receipt lacks its effect")
         found = effects | {number_of(body) for queue in CHAIN for body in peek(restored, queue)}
         self.assertEqual(set(range(max(found) + 1)) - found, set(), "events are lost between two queues")

@@ -9,12 +9,15 @@ import time
 import pika
 import proxy
 import servers
+import wire
 from brokers import millrace
 from case import Case
-from waiting import DEADLINE_S, IS_SLOW
+from tiers import Topic
+from waiting import DEADLINE_S, IS_SLOW, until
 
 OUTAGE_S = 600
-LOAD_PAUSE_S = 0.05
+LOAD_PAUSE_S = 0.2
+TIERED = {"remote.storage.enable": "true", "local.retention.ms": 1, "segment.ms": 10_000 if IS_SLOW else 500}
 
 
 def records(count, size):
@@ -162,42 +165,52 @@ class S3(Refusals, Case):
 
     def test_no_write_fails_while_the_store_is_away_and_the_backup_catches_up(self):
         store = self.remote()
-        cluster = self.backed_up(store, 3)
+        cluster = self.backed_up(store, 3, {"log.retention.check.interval.ms": 500})
         cluster.topic("orders")
+        cluster.topic("history", configs=TIERED)
         channel, producer = cluster.channel(), cluster.producer({"message.send.max.retries": 1})
         for kind in ("classic", "quorum"):
             channel.queue_declare(kind, durable=True, arguments={"x-queue-type": kind})
         before = cluster.await_point()
         values, messages, reports = [], [], []
 
+        def local_start():
+            return Topic(cluster, "history").offset(wire.EARLIEST_LOCAL)
+
         def write():
             for _ in range(50):
                 values.append(b"%0100d" % len(values))
-                producer.produce("orders", values[-1], on_delivery=lambda error, _: reports.append(error))
+                for topic in ("orders", "history"):
+                    producer.produce(topic, values[-1], on_delivery=lambda error, _: reports.append(error))
             messages.append(values[-1])
             for kind in ("classic", "quorum"):
                 channel.basic_publish("", kind, messages[-1], pika.BasicProperties(delivery_mode=2), mandatory=True)
             self.assertEqual(producer.flush(DEADLINE_S), 0)
 
+        until("records that only the store has", lambda: write() or local_start() > 0)
         store.proxy.is_away = True
+        written = len(values)
         end = time.monotonic() + (OUTAGE_S if IS_SLOW else 0)
         while time.monotonic() < end:
             write()
             time.sleep(LOAD_PAUSE_S)
         status = cluster.await_status("the outage", lambda status: write() or status["state"] == "failing")
         self.assertIn("cannot be reached", status["problem"])
-        store.proxy.is_away = False
+        self.assertLessEqual(local_start(), written, "a replica has deleted records that the store lacks")
+        store.proxy.is_away, written = False, len(values)
+        until("the tiering of the outage's records", lambda: write() or local_start() >= written)
         cluster.await_status("a new point", lambda now: write() or now["newest"]["number"] > status["newest"]["number"] + 1)
-        self.assertEqual(reports, [None] * len(values))
+        self.assertEqual(reports, [None] * 2 * len(values))
 
         cluster.await_point()
-        status = cluster.await_status("the end of the problem", lambda status: status["state"] == "current")
+        status = cluster.await_status("the end of the problem", lambda status: status["state"] == "current" and not status["tiering"]["problem"])
+        self.assertTrue(cluster.values("history") == values)
         self.assertLessEqual(status["oldest"]["number"], before["number"])
         self.assertTrue(status["gaps"] or not IS_SLOW)
         cluster.kill()
         store.verify()
         restored = self.restored(store)
-        self.assertTrue(restored.values("orders") == values)
+        self.assertTrue(restored.values("orders") == restored.values("history") == values)
         self.assertTrue(restored.drain("classic") == restored.drain("quorum") == messages)
 
 
