@@ -14,6 +14,7 @@ use crate::duration::{Duration, at_least};
 use crate::policy::{AdoptionPolicy, DriftPolicy};
 use crate::quantity::Bytes;
 use crate::schema_check::{self, SchemaCheck};
+use crate::tiering::{self, Tiering};
 
 mod fixed;
 
@@ -110,6 +111,10 @@ pub const SINGLE_ACTIVE_CONSUMER: &str = "x-single-active-consumer";
         .message("state either spec.deadLetter.strategy or the argument x-dead-letter-strategy").field_path(".arguments"),
     validation = Rule::new(lacks_when("has(self.schema)", "arguments", &schema_check::ARGUMENTS))
         .message("state either spec.schema or the arguments x-schema-*").field_path(".arguments"),
+    validation = Rule::new("self.type == 'Stream' || !has(self.tiering)")
+        .message("tiering needs type Stream").field_path(".tiering"),
+    validation = Rule::new(lacks_when("has(self.tiering)", "arguments", &tiering::ARGUMENTS))
+        .message("state either spec.tiering or the arguments x-tiering and x-tiering-local-*").field_path(".arguments"),
     validation = Rule::new(lacks("arguments", &["x-queue-type", "x-dead-letter-exchange", "x-dead-letter-routing-key", "x-delivery-limit", "x-max-length", "x-message-ttl"]))
         .message("type, deadLetter, deliveryLimit, maxLength and messageTtl are fields of their own").field_path(".arguments")
 )]
@@ -179,8 +184,12 @@ pub struct QueueSpec {
     /// The brokers check each message against the schema registry. Absent: they do not.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub schema: Option<SchemaCheck>,
+    /// Keeps older messages in the cluster's objectStore. Stream only. Its removal is refused until arguments has
+    /// x-tiering-delete-on-disable: true, which deletes the messages that are only there.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tiering: Option<Tiering>,
     /// Other queue arguments by their AMQP names: strings, numbers, booleans, lists or tables. Only x-expires,
-    /// x-max-length-bytes, x-overflow and x-dead-letter-strategy can change.
+    /// x-max-length-bytes, x-overflow, x-dead-letter-strategy and x-tiering* can change.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = 64))]
     pub arguments: BTreeMap<String, Argument>,
@@ -340,6 +349,13 @@ impl QueueSpec {
         }
         for (name, value) in self.schema.iter().flat_map(SchemaCheck::arguments) {
             set(name, value.as_str().into());
+        }
+        for (name, value) in self
+            .tiering
+            .iter()
+            .flat_map(|of| of.entries(tiering::ARGUMENTS))
+        {
+            set(name, value);
         }
         if self.single_active_consumer {
             set(SINGLE_ACTIVE_CONSUMER, Argument::Boolean(true));

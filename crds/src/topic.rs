@@ -14,6 +14,7 @@ use crate::duration::{Duration, Limit, at_least};
 use crate::policy::{AdoptionPolicy, DriftPolicy};
 use crate::quantity::ByteLimit;
 use crate::schema_check::{self, TopicSchemaCheck};
+use crate::tiering::{self, Tiering};
 
 mod cleanup;
 mod placement;
@@ -103,6 +104,14 @@ pub const PARTITIONS_ADDED: &str = "PartitionsAdded";
         .message("state either spec.placement or millrace.placement.* in spec.config").field_path(".config"),
     validation = Rule::new(lacks_when("has(self.schema)", "config", &schema_check::CONFIGS))
         .message("state either spec.schema or millrace.schema.* in spec.config").field_path(".config"),
+    validation = Rule::new(lacks_when("has(self.tiering)", "config", &tiering::CONFIGS))
+        .message("state either spec.tiering or remote.storage.enable and local.retention.* in spec.config").field_path(".config"),
+    validation = Rule::new("!has(self.tiering) || !has(self.cleanup) || self.cleanup == 'Delete'")
+        .message("a compacted topic cannot be tiered: set cleanup to Delete, or remove tiering").field_path(".tiering"),
+    validation = Rule::new("!has(self.tiering) || !has(self.tiering.localTime) || !has(self.retention) || !has(self.retention.time) || self.retention.time == 'Unlimited' || duration(self.tiering.localTime) <= duration(self.retention.time)")
+        .message("tiering.localTime cannot be above retention.time, which includes it").field_path(".tiering"),
+    validation = Rule::new("!has(self.tiering) || !has(self.tiering.localBytes) || !has(self.retention) || !has(self.retention.bytes) || string(self.retention.bytes) == 'Unlimited' || !quantity(string(self.tiering.localBytes)).isGreaterThan(quantity(string(self.retention.bytes)))")
+        .message("tiering.localBytes cannot be above retention.bytes, which includes it").field_path(".tiering"),
     validation = Rule::new("!has(self.compaction) || !has(self.cleanup) || self.cleanup != 'Delete'")
         .message("compaction has no effect with cleanup Delete: set cleanup to Compact or CompactDelete").field_path(".compaction"),
     validation = Rule::new("!has(self.placement) || !has(self.placement.requiredZones) || !has(self.replicationFactor) || size(self.placement.requiredZones) <= self.replicationFactor")
@@ -141,6 +150,10 @@ pub struct TopicSpec {
     /// How long and how much is kept. Absent: the cluster's default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub retention: Option<Retention>,
+    /// Keeps older records in the cluster's objectStore. Its removal is refused until config has
+    /// remote.log.delete.on.disable: true, which deletes the records that are only there. Absent: all records are on the brokers.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tiering: Option<Tiering>,
     /// How old records go (cleanup.policy). Delete: by retention. Compact: the latest record of each key stays.
     /// CompactDelete: both. Absent: the cluster's default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -222,6 +235,9 @@ pub struct TopicStatus {
     /// Replicas in each zone. Present only with spec.placement.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub zones: BTreeMap<String, i32>,
+    /// Size of the tiered records in the object store. Present only with spec.tiering.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tiered_bytes: Option<i64>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub health: Option<Health>,
     /// Configs that this resource has set. One that leaves the spec goes back to its default.
@@ -290,6 +306,13 @@ impl TopicSpec {
                 };
                 configs.insert("retention.bytes".into(), bytes.to_string());
             }
+        }
+        for (key, value) in self
+            .tiering
+            .iter()
+            .flat_map(|of| of.entries(tiering::CONFIGS))
+        {
+            configs.insert(key.to_owned(), value.to_string());
         }
         configs.extend(self.cleanup.map(Cleanup::config));
         configs.extend(self.compaction.iter().flat_map(Compaction::configs));

@@ -50,6 +50,10 @@ const KNOWN: &[&str] = &[
     "x-source-topic",
     "x-stream-filter-size-bytes",
     "x-stream-max-segment-size-bytes",
+    "x-tiering",
+    "x-tiering-delete-on-disable",
+    "x-tiering-local-bytes",
+    "x-tiering-local-ms",
     "x-topic",
 ];
 

@@ -12,6 +12,7 @@ mod given;
 pub mod protection;
 mod rule;
 mod throttled;
+pub mod tiering;
 pub mod topic;
 
 use std::collections::BTreeMap;

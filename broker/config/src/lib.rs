@@ -20,6 +20,7 @@ pub mod file;
 mod invalid;
 pub mod listener;
 mod properties;
+pub mod tiering;
 
 pub use invalid::{Invalid, Problem};
 use listener::NamedEndpoint;
@@ -156,6 +157,8 @@ impl Config {
             noting(problems, given.advertised(&listeners)).unwrap_or_default()
         };
         let voters = given.voters(&sole_voter(node_id, &advertised));
+        let mut settings = settings.clone();
+        tiering::report_store(&mut settings);
         Self {
             node_id,
             cluster_id: noting(problems, given.cluster_id()).unwrap_or_default(),
@@ -165,7 +168,7 @@ impl Config {
             log_dir: noting(problems, given.log_dir()).unwrap_or_default(),
             voters: noting(problems, voters).unwrap_or_default(),
             brokers: noting(problems, given.brokers()).unwrap_or_default(),
-            settings: settings.clone(),
+            settings,
             unknown,
         }
     }

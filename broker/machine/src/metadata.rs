@@ -44,6 +44,7 @@ pub mod restore;
 pub mod security;
 pub mod shard;
 pub mod submission;
+pub mod tier;
 mod topic;
 pub mod topology;
 pub mod user;

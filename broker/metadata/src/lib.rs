@@ -108,8 +108,8 @@ struct Inner {
     at_cut: replica::AtCut,
 }
 
-/// A check of a command that is too costly for every member's state machine.
-pub type Validator = fn(&Image, &Command) -> Result<(), Refusal>;
+/// A check of a command that needs the broker's config, or is too costly for every member's state machine.
+pub type Validator = Box<dyn Fn(&Image, &Command) -> Result<(), Refusal> + Send + Sync>;
 
 enum Keeper {
     /// This process alone; the lock makes one command at a time.

@@ -18,6 +18,8 @@ pub struct Config {
     pub queue_bytes_max: usize,
     /// `millrace.log.tail.bytes`: newest batches of all logs kept in memory.
     pub tails_bytes_max: usize,
+    /// `millrace.log.tiered.cache.bytes`: blocks, footers and manifests that are kept for readers of tiered records.
+    pub tier_cache_bytes_max: usize,
     /// `millrace.log.open.files`: segment files kept open. Left out: three fifths of what the process may
     /// open; sockets need the rest.
     pub open_files_max: usize,
@@ -61,6 +63,10 @@ pub struct Config {
     pub scrub_bytes_per_second: u64,
     /// `millrace.disk.free.limit.bytes`: with less than this free producers are refused until there is more.
     pub disk_free_bytes_min: u64,
+    /// `remote.log.manager.copy.max.bytes.per.second`.
+    pub tier_copy_rate: i64,
+    /// `remote.log.manager.fetch.max.bytes.per.second`.
+    pub tier_fetch_rate: i64,
 }
 
 /// More than a file of the write-ahead log.
@@ -75,6 +81,7 @@ impl Default for Config {
             inflaters: 2,
             queue_bytes_max: 64 << 20,
             tails_bytes_max: 64 << 20,
+            tier_cache_bytes_max: 256 << 20,
             open_files_max: 8192,
             sync_bytes: 8 << 20,
             sync_ms: 100,
@@ -94,6 +101,8 @@ impl Default for Config {
             scrub_every_ms: 7 * 86_400_000,
             scrub_bytes_per_second: 16 << 20,
             disk_free_bytes_min: 0,
+            tier_copy_rate: i64::MAX,
+            tier_fetch_rate: i64::MAX,
         }
     }
 }
@@ -113,6 +122,8 @@ impl Config {
             inflaters: config.setting_or("millrace.partition.inflaters", d.inflaters),
             queue_bytes_max: config.setting_or("millrace.partition.queue.bytes", d.queue_bytes_max),
             tails_bytes_max: config.setting_or("millrace.log.tail.bytes", d.tails_bytes_max),
+            tier_cache_bytes_max: config
+                .setting_or("millrace.log.tiered.cache.bytes", d.tier_cache_bytes_max),
             open_files_max: config.setting_or("millrace.log.open.files", open_files_default()),
             sync_bytes: config.setting_or("millrace.log.sync.bytes", d.sync_bytes),
             sync_ms: config.setting_or("millrace.log.sync.ms", d.sync_ms),
@@ -148,6 +159,14 @@ impl Config {
             ),
             disk_free_bytes_min: config
                 .setting_or("millrace.disk.free.limit.bytes", DISK_FREE_BYTES_MIN),
+            tier_copy_rate: config.setting_or(
+                "remote.log.manager.copy.max.bytes.per.second",
+                d.tier_copy_rate,
+            ),
+            tier_fetch_rate: config.setting_or(
+                "remote.log.manager.fetch.max.bytes.per.second",
+                d.tier_fetch_rate,
+            ),
         }
     }
 }

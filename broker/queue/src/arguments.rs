@@ -6,7 +6,7 @@ use machine::age::age_ms;
 use machine::metadata::command::Command;
 use machine::metadata::image::{Exchange, ExchangeKind, Image, Queue, QueueKind};
 use machine::metadata::topology::equivalence::{text_of, type_name};
-use machine::metadata::topology::{SOURCE_TOPIC, overrides, retention};
+use machine::metadata::topology::{SOURCE_TOPIC, overrides, retention, stream_bounds};
 use machine::queue::{Config, Kind, MAX_PARKED, NACK_COUNTS};
 use machine::routing::checks::SchemaCheck;
 use machine::routing::filter::{self, Filter};
@@ -115,6 +115,14 @@ const ARGUMENTS: &[(&str, &[&str], Rule)] = &[
     (filter::HEADERS, &[QUORUM], Rule::Any),
     (retention::AGE, &[QUORUM], Rule::Any),
     (retention::BYTES, &[QUORUM], Rule::Any),
+    (stream_bounds::TIERING, &[STREAM], Rule::Boolean),
+    (
+        stream_bounds::TIERING_DELETE_ON_DISABLE,
+        &[STREAM],
+        Rule::Boolean,
+    ),
+    (stream_bounds::TIERING_LOCAL_BYTES, &[STREAM], NATURAL),
+    (stream_bounds::TIERING_LOCAL_MS, &[STREAM], NATURAL),
 ];
 
 /// Checks the values of the arguments that the queue type takes, then refuses those of other types.

@@ -11,9 +11,12 @@ use machine::metadata::security::Request;
 static BYTES_MAX: LazyLock<usize> = LazyLock::new(|| broker_config::available::memory_bytes() / 8);
 
 /// The checks of the broker that submits a command.
-pub(super) fn validate(image: &Image, command: &Command) -> Result<(), Refusal> {
-    check(image, command, *BYTES_MAX)?;
-    broker_contract::validate(image, command)
+pub(super) fn validator(config: broker_config::Config) -> broker_metadata::Validator {
+    Box::new(move |image, command| {
+        check(image, command, *BYTES_MAX)?;
+        broker_config::tiering::Rules::of(&config).check(image, command)?;
+        broker_contract::validate(image, command)
+    })
 }
 
 /// A cluster above the bound keeps what it has.

@@ -87,3 +87,6 @@ cases:
   - { name: strategy twice, create: { deadLetter: { exchange: a, strategy: AtMostOnce }, arguments: { x-dead-letter-strategy: at-least-once } }, refused: either spec.deadLetter.strategy or }
   - { name: strategy as an argument, create: { deadLetter: { exchange: a }, arguments: { x-dead-letter-strategy: at-least-once } } }
   - { name: careful policies, create: { deletionPolicy: DeleteIfUnused, adoptionPolicy: Fail, driftPolicy: Report } }
+  - { name: a stream is tiered later, create: { type: Stream }, update: { tiering: { localTime: 6h } } }
+  - { name: a tiered quorum queue, create: { tiering: {} }, refused: tiering needs type Stream }
+  - { name: tiering twice, create: { type: Stream, tiering: {}, arguments: { x-tiering: true } }, refused: either spec.tiering or }

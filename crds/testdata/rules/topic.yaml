@@ -84,3 +84,13 @@ cases:
   - { name: careful policies, create: { deletionPolicy: DeleteIfEmpty, adoptionPolicy: AdoptIfIdentical, driftPolicy: Report } }
   - { name: unknown adoption policy, create: { adoptionPolicy: Steal }, refused: unsupported value }
   - { name: unknown drift policy, create: { driftPolicy: Ignore }, refused: unsupported value }
+  - { name: tiering without limits, create: { tiering: {} } }
+  - { name: tiering within the retention, create: { retention: { time: 24h, bytes: Unlimited }, tiering: { localTime: 6h, localBytes: 1Gi } } }
+  - { name: tiering for ever, create: { retention: { time: Unlimited, bytes: 1Gi }, tiering: { localTime: 6h, localBytes: 1073741824 } } }
+  - { name: local time above the retention, create: { retention: { time: 1h }, tiering: { localTime: 6h } }, refused: localTime cannot be above }
+  - { name: local bytes above the retention, create: { retention: { bytes: 1Mi }, tiering: { localBytes: 1Gi } }, refused: localBytes cannot be above }
+  - { name: no local time, create: { tiering: { localTime: 0s } }, refused: localTime must be at least 1s }
+  - { name: no local bytes, create: { tiering: { localBytes: 0 } }, refused: localBytes must be above 0 }
+  - { name: tiering and compaction, create: { cleanup: CompactDelete, tiering: {} }, refused: cannot be tiered }
+  - { name: tiering twice, create: { tiering: {}, config: { local.retention.ms: 1000 } }, refused: either spec.tiering or }
+  - { name: a local retention without tiering, create: { config: { local.retention.ms: 1000 } } }

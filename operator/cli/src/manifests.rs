@@ -56,6 +56,9 @@ pub(crate) fn dry_run(
         (Err(invalid), None) => return Err(invalid.into()),
     };
     let mut brokers = DryRun::new(config.stream_defaults(), BROKERS);
+    if manifests.cluster.is_some() {
+        brokers.configure(&config);
+    }
     let mut problems = Vec::new();
     for Located { resource, document } in &manifests.topics {
         let spec = plan::topic::creation(&resource.spec);

@@ -64,6 +64,31 @@ impl Untyped {
     }
 }
 
+/// Takes the switch and the limits of tiering, which `names` has in this order. The field excludes all three from the
+/// untyped map, so it is `None` unless it can state each.
+fn tiering(untyped: &mut Untyped, names: [&str; 3]) -> Option<Value> {
+    let [switch, time, size] = names;
+    let mut rest = Untyped(untyped.0.clone());
+    rest.0.remove(switch).filter(|value| *value == true)?;
+    let field = mapping([
+        ("localTime", rest.optional(time, |v| duration(v, 1000))),
+        ("localBytes", rest.optional(size, bytes)),
+    ]);
+    if names.iter().any(|name| rest.0.contains_key(*name)) {
+        return None;
+    }
+    *untyped = rest;
+    Some(field)
+}
+
+/// An empty `tiering` has a meaning, so [`mapping`] cannot add it.
+fn with_tiering(mut spec: Value, tiering: Option<Value>) -> Value {
+    if let Some((fields, tiering)) = spec.as_object_mut().zip(tiering) {
+        fields.insert("tiering".to_owned(), tiering);
+    }
+    spec
+}
+
 /// The second word of the pair whose first word is `value`.
 fn word(pairs: &[(&str, &str)], value: &Value) -> Option<Value> {
     let pair = pairs.iter().find(|(theirs, _)| value == theirs)?;

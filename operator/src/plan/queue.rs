@@ -15,7 +15,7 @@ mod tests;
 
 /// Arguments that change together or not at all, and their spec field. A lower limit without its overflow rule would
 /// drop messages.
-pub const UNITS: [(&str, &[&str]); 6] = [
+pub const UNITS: [(&str, &[&str]); 7] = [
     (
         DEAD_LETTER_UNIT,
         &[
@@ -32,10 +32,22 @@ pub const UNITS: [(&str, &[&str]); 6] = [
     ("expires", &["x-expires"]),
     ("deliveryLimit", &["x-delivery-limit"]),
     ("schema", &crds::schema_check::ARGUMENTS),
+    (
+        "tiering",
+        &[
+            "x-tiering",
+            "x-tiering-delete-on-disable",
+            "x-tiering-local-bytes",
+            "x-tiering-local-ms",
+        ],
+    ),
 ];
 
 /// The first of the [`UNITS`].
 pub const DEAD_LETTER_UNIT: &str = "deadLetter";
+
+/// The brokers mark a restored queue with this argument. A resource adopts the queue without it.
+const RESTORED_FROM: &str = "x-restored-from";
 
 /// Overrides that wait for the end of a conversion.
 const QUORUM_ONLY: [&str; 2] = ["x-dead-letter-strategy", "x-delivery-limit"];
@@ -172,6 +184,7 @@ fn fixed(arguments: &Arguments) -> Arguments {
     fixed.retain(|name, value| match name.as_str() {
         SINGLE_ACTIVE_CONSUMER => *value != false,
         MAX_PRIORITY => *value != 0,
+        RESTORED_FROM => false,
         name => !OVERRIDABLE_ARGUMENTS.contains(&name),
     });
     fixed

@@ -5,6 +5,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use api::admin;
+use api::config::tiering::{COPY_DISABLE, DELETE_ON_DISABLE, ENABLE};
+use crds::tiering;
 use crds::topic::{
     AVOIDED_ZONES, CLEANUP_POLICY, COMPACTION_CONFIGS, LEADER_ZONES, REQUIRED_ZONES, TopicSpec,
 };
@@ -140,7 +142,37 @@ pub fn alteration(
         plan.configs.remove(unit(REQUIRED_ZONES));
         plan.refusals.push(refusal);
     }
+    plan.refusals.extend(untiered(spec, topic));
     plan
+}
+
+/// Brokers of an older release store the configs of tiering, and keep every record on their disks.
+fn untiered(spec: &TopicSpec, topic: &admin::Topic) -> Option<Refusal> {
+    let is_stored = topic
+        .configs
+        .get(ENABLE)
+        .is_some_and(|value| value == "true");
+    (spec.tiering.is_some() && is_stored && topic.tiered_bytes.is_none()).then(|| Refusal {
+        field: "tiering",
+        reason: "NotTiered",
+        message: "the brokers do not tier the topic: give the cluster an objectStore, and raise it to feature level 10"
+            .to_owned(),
+    })
+}
+
+/// The brokers' refusal to end the tiering, in the terms of a manifest. Another refusal stays as it is.
+#[must_use]
+pub fn explained(mut refusal: Refusal) -> Refusal {
+    if refusal
+        .message
+        .contains(api::config::tiering::KEEPS_RECORDS)
+    {
+        refusal.message = format!(
+            "the topic stays tiered, because records may be only in the object store; to keep them, state spec.tiering \
+             again; to delete them, set {DELETE_ON_DISABLE}: true in spec.config"
+        );
+    }
+    refusal
 }
 
 /// The replication factor that the topic has once its moves are complete.
@@ -172,6 +204,7 @@ pub fn field_of(spec: &TopicSpec, key: &str) -> &'static str {
         "retention.ms" | "retention.bytes" => "retention",
         REQUIRED_ZONES | AVOIDED_ZONES | LEADER_ZONES => "placement",
         _ if COMPACTION_CONFIGS.contains(&key) => "compaction",
+        _ if tiering::CONFIGS.contains(&key) => "tiering",
         _ => "config",
     }
 }
@@ -198,13 +231,14 @@ pub fn split_warning(from: usize, to: usize) -> String {
     )
 }
 
-/// Configs that only make sense together share a unit. The cleanup policy, the retention and the compaction decide
-/// together what is deleted.
+/// Configs that only make sense together share a unit. The cleanup policy, the retention, the compaction and the
+/// tiering decide together what is deleted.
 fn unit(key: &str) -> &str {
     match key {
         CLEANUP_POLICY | "retention.ms" | "retention.bytes" => CLEANUP_POLICY,
         REQUIRED_ZONES | AVOIDED_ZONES | LEADER_ZONES => "placement",
-        _ if COMPACTION_CONFIGS.contains(&key) => CLEANUP_POLICY,
+        COPY_DISABLE | DELETE_ON_DISABLE => CLEANUP_POLICY,
+        _ if COMPACTION_CONFIGS.contains(&key) || tiering::CONFIGS.contains(&key) => CLEANUP_POLICY,
         _ => key,
     }
 }

@@ -9,7 +9,7 @@ use crds::topic::TopicSpec;
 
 use crate::plan::Facts;
 use crate::plan::Refusal;
-use crate::plan::topic::{ConfigChange, alteration, field_of};
+use crate::plan::topic::{ConfigChange, alteration, explained, field_of};
 
 #[derive(Default)]
 pub(crate) struct Altered {
@@ -123,7 +123,16 @@ impl Steps<'_> {
             .map(ToString::to_string)
             .unwrap_or_default();
         let named = changes.iter().find(|c| refusal.contains(&c.key));
-        let key = named.or_else(|| changes.first()).map_or("", |c| &c.key);
+        // The refusal of a cluster without a store names no key.
+        let tiering = || {
+            changes
+                .iter()
+                .find(|c| c.key == api::config::tiering::ENABLE)
+        };
+        let key = named
+            .or_else(tiering)
+            .or_else(|| changes.first())
+            .map_or("", |c| &c.key);
         let described = changes.iter().map(ConfigChange::describe).collect();
         self.note(
             field_of(self.spec, key),
@@ -166,7 +175,8 @@ impl Steps<'_> {
                 Ok(true)
             }
             Err(error) => {
-                self.done.refusals.push(Refusal::by_brokers(field, error)?);
+                let refusal = Refusal::by_brokers(field, error)?;
+                self.done.refusals.push(explained(refusal));
                 Ok(false)
             }
         }

@@ -75,6 +75,9 @@ pub(super) fn of(
         zones: zones
             .map(|(zone, replicas)| (zone, number(replicas)))
             .collect(),
+        tiered_bytes: (topic.tiered_bytes)
+            .filter(|_| spec.tiering.is_some())
+            .and_then(|bytes| bytes.try_into().ok()),
         health: Some(resource::Health {
             offline: number(faults.offline.count),
             under_min_in_sync: number(faults.under_min_in_sync.count),

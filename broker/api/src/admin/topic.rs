@@ -30,6 +30,9 @@ pub struct Topic {
     /// Absent from brokers of level 8.
     #[serde(default)]
     pub placement: Option<TopicPlacement>,
+    /// The size of the topic's tiered records in the object store. Absent unless the brokers tier the topic.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tiered_bytes: Option<u64>,
 }
 
 /// How far the replicas of a topic are where they should be.

@@ -79,7 +79,7 @@ pub const FORMER_TYPE: &str = "x-former-type";
 pub const CLASSIC_HINTS: [&str; 3] = ["x-queue-master-locator", "x-queue-mode", "x-queue-version"];
 
 /// The arguments that [`QueueOverrides`] may name.
-pub const OVERRIDABLE_ARGUMENTS: [&str; 12] = [
+pub const OVERRIDABLE_ARGUMENTS: [&str; 16] = [
     "x-dead-letter-exchange",
     "x-dead-letter-routing-key",
     "x-dead-letter-strategy",
@@ -92,6 +92,10 @@ pub const OVERRIDABLE_ARGUMENTS: [&str; 12] = [
     "x-schema-check",
     "x-schema-mode",
     "x-schema-subject",
+    "x-tiering",
+    "x-tiering-delete-on-disable",
+    "x-tiering-local-bytes",
+    "x-tiering-local-ms",
 ];
 
 /// Values that take the place of a live queue's declared arguments. They replace all earlier overrides.

@@ -93,6 +93,8 @@ pub const BROKER_KEYS_READ: &[&str] = &[
     "producer.id.expiration.ms",
     "quota.window.num",
     "quota.window.size.seconds",
+    "remote.log.manager.copy.max.bytes.per.second",
+    "remote.log.manager.fetch.max.bytes.per.second",
     "replica.fetch.backoff.ms",
     "replica.fetch.max.bytes",
     "replica.fetch.response.max.bytes",
@@ -145,12 +147,11 @@ pub const BROKER_KEYS_READ: &[&str] = &[
 ];
 
 /// Prefixes of the topic keys that no log obeys.
-const TOPIC_KEYS_IGNORED: [&str; 5] = [
+const TOPIC_KEYS_IGNORED: [&str; 4] = [
     "compression.lz4.level",
     "flush.ms",
-    "local.retention.",
     "preallocate",
-    "remote.",
+    "remote.copy.lag.",
 ];
 
 impl Definition {

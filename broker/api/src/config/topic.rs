@@ -2,7 +2,10 @@
 
 use std::str::FromStr;
 
-use super::{Catalogue, Layers, Scope, ThrottledReplicas, catalogue, rule};
+use super::{Catalogue, Layers, Scope, ThrottledReplicas, catalogue, rule, tiering};
+
+/// The value of `local.retention.*` that stands for the value of `retention.*`.
+pub(super) const AS_TOTAL: i64 = -2;
 
 /// Settings of one topic. Values that do not parse, which the admin calls never store, count as
 /// the default.
@@ -10,7 +13,7 @@ use super::{Catalogue, Layers, Scope, ThrottledReplicas, catalogue, rule};
 pub struct Settings {
     /// `cleanup.policy` names `delete`.
     pub delete: bool,
-    /// `cleanup.policy` names `compact`.
+    /// `cleanup.policy` names `compact`. A tiered topic does not take that from a default.
     pub compact: bool,
     /// `producer` keeps batches as sent.
     pub compression_type: String,
@@ -34,6 +37,10 @@ pub struct Settings {
     /// `millrace.key.version.header`.
     pub key_version_header: Option<String>,
     pub leader_throttled_replicas: ThrottledReplicas,
+    /// Of a tiered topic, with -2 resolved to `retention_bytes`. `None` = no limit.
+    pub local_retention_bytes: Option<u64>,
+    /// Of a tiered topic, with -2 resolved to `retention_ms`. `None` = no limit.
+    pub local_retention_ms: Option<i64>,
     /// Bytes of one record of a compressed batch.
     pub max_decompressed_message_bytes: usize,
     pub max_message_bytes: usize,
@@ -45,6 +52,9 @@ pub struct Settings {
     /// `message.timestamp.type` is `LogAppendTime`.
     pub log_append_time: bool,
     pub min_insync_replicas: usize,
+    pub remote_log_copy_disable: bool,
+    pub remote_log_delete_on_disable: bool,
+    pub remote_storage_enable: bool,
     /// `None` = for ever.
     pub retention_bytes: Option<u64>,
     /// `None` = for ever.
@@ -58,15 +68,17 @@ pub struct Settings {
 
 impl Settings {
     pub fn resolve(layers: Layers<'_>) -> Self {
-        let keys = Keys {
-            catalogue: catalogue(Scope::Topic),
-            layers,
-        };
+        let keys = Keys::of(layers);
         let policies = keys.text("cleanup.policy");
         let has = |policy: &str| rule::items(&policies).any(|item| item == policy);
+        let remote_storage_enable = keys.flag(tiering::ENABLE);
+        // A broker's file can name `compact` as the default after the topic was checked.
+        let ignores_compact = remote_storage_enable
+            && tiering::has_store(layers)
+            && (layers.resource)(tiering::CLEANUP_POLICY).is_none();
         Self {
             delete: has("delete"),
-            compact: has("compact"),
+            compact: has("compact") && !ignores_compact,
             compression_type: keys.text("compression.type"),
             compression_gzip_level: keys.number("compression.gzip.level"),
             compression_lz4_level: keys.number("compression.lz4.level"),
@@ -93,6 +105,11 @@ impl Settings {
             message_timestamp_before_max_ms: keys.number("message.timestamp.before.max.ms"),
             log_append_time: keys.text("message.timestamp.type") == "LogAppendTime",
             min_insync_replicas: keys.unsigned("min.insync.replicas") as usize,
+            local_retention_bytes: u64::try_from(keys.local("retention.bytes")).ok(),
+            local_retention_ms: Some(keys.local("retention.ms")).filter(|ms| *ms >= 0),
+            remote_log_copy_disable: keys.flag(tiering::COPY_DISABLE),
+            remote_log_delete_on_disable: keys.flag(tiering::DELETE_ON_DISABLE),
+            remote_storage_enable,
             retention_bytes: u64::try_from(keys.number::<i64>("retention.bytes")).ok(),
             retention_ms: Some(keys.number("retention.ms")).filter(|ms| *ms >= 0),
             segment_bytes: keys.unsigned("segment.bytes"),
@@ -104,24 +121,41 @@ impl Settings {
     }
 }
 
-struct Keys<'a> {
+pub(super) struct Keys<'a> {
     catalogue: &'static Catalogue,
     layers: Layers<'a>,
 }
 
-impl Keys<'_> {
-    fn text(&self, name: &str) -> String {
+impl<'a> Keys<'a> {
+    pub(super) fn of(layers: Layers<'a>) -> Self {
+        let catalogue = catalogue(Scope::Topic);
+        Self { catalogue, layers }
+    }
+
+    pub(super) fn text(&self, name: &str) -> String {
         self.catalogue
             .value(name, self.layers)
             .map(|value| value.trim().to_owned())
             .unwrap_or_default()
     }
 
+    pub(super) fn flag(&self, name: &str) -> bool {
+        self.text(name).eq_ignore_ascii_case("true")
+    }
+
+    /// The local counterpart of the retention key `total`.
+    fn local(&self, total: &str) -> i64 {
+        match self.number(&format!("local.{total}")) {
+            AS_TOTAL => self.number(total),
+            local => local,
+        }
+    }
+
     fn throttled(&self, name: &str) -> ThrottledReplicas {
         ThrottledReplicas::parse(&self.text(name))
     }
 
-    fn number<T: FromStr + Default>(&self, name: &str) -> T {
+    pub(super) fn number<T: FromStr + Default>(&self, name: &str) -> T {
         let default = || {
             self.catalogue
                 .value(name, Layers::NONE)

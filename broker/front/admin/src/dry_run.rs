@@ -1,9 +1,13 @@
 //! Declarations of the admin API, carried out on a metadata image in memory. `millrace check` learns here what
 //! brokers would refuse: the same code checks the requests, and the same state machine applies them.
 
+use std::collections::BTreeMap;
+
 use api::admin::{
     Binding, ContractSpec, ErrorBody, ExchangeSpec, QueueSpec, SchemaSpec, TopicSpec,
 };
+use api::config::tiering::SYSTEM_ENABLE;
+use broker_config::tiering::Rules;
 use broker_contract::registration::{Declared, Limits};
 use broker_queue::stream::Defaults;
 use machine::metadata::NEW_PARTITIONS_MAX;
@@ -22,6 +26,8 @@ use super::{contract, exchange, queue, topic};
 pub struct DryRun {
     stream_defaults: Defaults,
     image: Image,
+    /// The brokers' settings.
+    file: BTreeMap<String, String>,
 }
 
 impl DryRun {
@@ -43,10 +49,20 @@ impl DryRun {
                 apply(&mut image, Command::UnfenceBroker { id, epoch });
             }
         }
+        // An unknown cluster may have a store, and any default retention.
+        let file = [(SYSTEM_ENABLE, "true"), ("log.retention.ms", "-1")];
         Self {
             stream_defaults,
             image,
+            file: file
+                .map(|(key, value)| (key.to_owned(), value.to_owned()))
+                .into(),
         }
+    }
+
+    /// From now on, the rules of tiering go by the store and the defaults of `config`.
+    pub fn configure(&mut self, config: &broker_config::Config) {
+        self.file = config.settings.clone();
     }
 
     /// Checks the spec only. The virtual hosts that it names are taken to exist.
@@ -174,6 +190,9 @@ impl DryRun {
     }
 
     fn submit(&mut self, command: Command) -> Result<(), ErrorBody> {
+        let (this, file) = (BrokerId(0), &self.file);
+        let checked = Rules { this, file }.check(&self.image, &command);
+        checked.map_err(Failure::from)?;
         match apply(&mut self.image, command) {
             Reply::Refused(refusal) => Err(Failure::from(refusal).into()),
             _ => Ok(()),

@@ -273,5 +273,8 @@ fn shown(parts: &super::Parts, image: &Image, topic: &image::Topic) -> Topic {
             .collect(),
         min_insync_replicas: i32::try_from(min_insync).unwrap_or(i32::MAX),
         placement: Some(placement::of(image, topic)),
+        tiered_bytes: broker_config::tiering::Rules::of(&parts.config)
+            .tiers(image, &topic.name)
+            .then(|| image.tiered_bytes(&topic.name)),
     }
 }

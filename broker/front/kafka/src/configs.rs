@@ -62,15 +62,9 @@ impl Resource {
     }
 }
 
-/// Checks one value for a key of `scope`, beyond the catalogue also what this broker cannot do.
+/// Checks one value for a key of `scope`.
 pub(super) fn check(scope: Scope, name: &str, value: &str) -> Result<(), Failure> {
     catalogue(scope).check(name, value)?;
-    if name == "remote.storage.enable" && value.trim().eq_ignore_ascii_case("true") {
-        return Err(Failure::new(
-            ErrorCode::InvalidConfig,
-            "Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log storage.",
-        ));
-    }
     Ok(())
 }
 

@@ -88,6 +88,7 @@ pub(super) async fn ask(
 ) -> Result<Reply, Failure> {
     if validate_only {
         let mut trial = (*front.metadata.image()).clone();
+        broker_config::tiering::Rules::of(&front.config).check(&trial, &command)?;
         let index = trial.index.saturating_add(1);
         return Ok(trial.apply(command, 0, index));
     }

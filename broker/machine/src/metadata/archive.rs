@@ -5,15 +5,15 @@
 use std::sync::Arc;
 
 use imbl::OrdMap;
-use model::archive::{LogKey, ManifestRef, ObjectName, PointRef, Window};
-use model::{BrokerId, Epoch};
+use model::archive::{Claim, LogKey, ManifestRef, ObjectName, PointRef, Window};
+use model::{BrokerId, Epoch, Offset, TopicPartition};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::command::{Refusal, Reply};
 use super::feature::Level;
 use super::image::{Image, QueueKind};
-use super::partition;
+use super::{partition, tier};
 
 pub const LEVEL: Level = Level(10);
 /// Each point lists the named backups.
@@ -29,6 +29,12 @@ pub struct Archive {
     pub manifests: OrdMap<LogKey, ManifestRef>,
     #[serde(default)]
     pub backups: OrdMap<Arc<str>, Backup>,
+    /// The start of each tiered partition. See [`Self::tier`].
+    #[serde(default, with = "super::image::pairs")]
+    pub tiers: OrdMap<TopicPartition, Offset>,
+    /// The latest claim to the timeline. It is logged before it is written to the store.
+    #[serde(default)]
+    pub claim: Option<Claim>,
 }
 
 /// The series of points that this cluster writes.
@@ -74,6 +80,10 @@ pub enum Request {
         point: PointRef,
         window: Window,
     },
+    /// Skipped unless it is the timeline's next claim.
+    Claim {
+        claim: Claim,
+    },
     Collide {
         timeline: Uuid,
     },
@@ -85,7 +95,10 @@ pub enum Request {
     Publish {
         publications: Vec<Publication>,
     },
-    /// Forgets these manifests, if they are still the published ones.
+    Tier {
+        changes: Vec<tier::Change>,
+    },
+    /// Forgets these manifests, if they are still the published ones and have no tiered record.
     Withdraw {
         manifests: Vec<(LogKey, ObjectName)>,
     },
@@ -114,7 +127,14 @@ pub struct Publication {
 
 impl Archive {
     pub fn is_unused(&self) -> bool {
-        self.timeline.is_none() && self.manifests.is_empty() && self.backups.is_empty()
+        self.timeline.is_none()
+            && self.manifests.is_empty()
+            && self.backups.is_empty()
+            && self.tiers.is_empty()
+    }
+
+    pub fn claim_to(&self, timeline: Uuid) -> Option<Claim> {
+        self.claim.filter(|claim| claim.timeline == timeline)
     }
 
     fn timeline_mut(&mut self, id: Uuid) -> Option<&mut Timeline> {
@@ -149,6 +169,13 @@ pub(super) fn carry_out(
             point,
             window,
         } => record(&mut image.archive, timeline, point, window),
+        Request::Claim { claim } => {
+            let before = image.archive.claim_to(claim.timeline);
+            let is_next = claim.number == before.map_or(1, |of| of.number + 1);
+            if is_next && image.archive.timeline_mut(claim.timeline).is_some() {
+                image.archive.claim = Some(claim);
+            }
+        }
         Request::Collide { timeline } => {
             if let Some(timeline) = image.archive.timeline_mut(timeline) {
                 timeline.has_collided = true;
@@ -167,9 +194,16 @@ pub(super) fn carry_out(
                 }
             }
         }
+        Request::Tier { changes } => {
+            for change in changes {
+                tier::carry_out(image, change);
+            }
+        }
         Request::Withdraw { manifests } => {
             for (log, object) in manifests {
-                if image.archive.manifest_object(log) == Some(object) {
+                if image.archive.manifest_object(log) == Some(object)
+                    && !image.archive.is_only_copy(log)
+                {
                     image.archive.manifests.remove(&log);
                 }
             }
@@ -207,9 +241,11 @@ fn begin(image: &mut Image, writer: Uuid, (store, fresh): (String, Uuid), now_ms
     }
 }
 
+/// The manifests of tiered partitions stay. Their leaders copy the slabs to the next timeline.
 fn abandon(archive: &mut Archive) {
-    archive.timeline = None;
-    archive.manifests.clear();
+    (archive.timeline, archive.claim) = (None, None);
+    let manifests = archive.manifests.clone().into_iter();
+    archive.manifests = manifests.filter(|of| archive.is_only_copy(of.0)).collect();
 }
 
 fn record(archive: &mut Archive, id: Uuid, point: PointRef, window: Window) {
@@ -244,10 +280,13 @@ fn is_valid(image: &Image, publication: &Publication, now_ms: i64) -> bool {
         }),
     };
     let timeline = image.archive.timeline.as_ref();
+    let tier = image.archive.tier_of(log);
     is_owner
+        && tier.is_none_or(|tier| tier.admits(&publication.manifest))
         && now_ms < publication.deadline_ms
         && image.archive.manifest_object(log) == publication.before
         && timeline.is_some_and(|of| of.id == publication.manifest.object.timeline)
+        && timeline.is_some_and(|of| !of.has_collided)
 }
 
 fn name_backup(image: &mut Image, name: &str, keep_ms: Option<i64>) -> Result<(), Refusal> {

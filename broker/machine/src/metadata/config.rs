@@ -43,6 +43,7 @@ pub(super) fn alter(
     now_ms: i64,
 ) -> Result<Reply, Refusal> {
     super::contract::protect_configs(image, &resource, &changes)?;
+    super::tier::protect_configs(image, &resource, &changes)?;
     check_zone_rules(image, &resource, &changes)?;
     let before_ms = delay_ms(image, &resource);
     let synced_before = image.syncs_first(&resource);

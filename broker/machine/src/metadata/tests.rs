@@ -25,6 +25,7 @@ mod shards;
 mod stream_bounds;
 mod streams;
 mod submissions;
+mod tiers;
 mod topics;
 mod topology;
 mod users;

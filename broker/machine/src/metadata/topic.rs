@@ -109,6 +109,7 @@ pub(super) fn delete(image: &mut Image, id: TopicId) -> Result<Reply, Refusal> {
     image
         .configs
         .remove(&ConfigResource::Topic(Arc::clone(&topic.name)));
+    super::tier::topic_gone(&mut image.archive, &topic);
     topology::stream::topic_gone(image, id);
     Ok(Reply::Done)
 }

@@ -206,6 +206,28 @@ const SETTINGS: &[Setting] = &[
         NOBODY,
         true,
     ),
+    setting("tiering", Form::Boolean, Meeting::First, STREAMS, false),
+    setting(
+        "tiering-delete-on-disable",
+        Form::Boolean,
+        Meeting::First,
+        STREAMS,
+        false,
+    ),
+    setting(
+        "tiering-local-bytes",
+        Form::Number,
+        Meeting::First,
+        STREAMS,
+        false,
+    ),
+    setting(
+        "tiering-local-ms",
+        Form::Number,
+        Meeting::First,
+        STREAMS,
+        false,
+    ),
     // Of classic queues that were mirrored; definitions of old clusters still have them.
     setting("ha-mode", Form::Text, Meeting::First, NOBODY, false),
     setting("ha-sync-mode", Form::Text, Meeting::First, NOBODY, false),

@@ -139,8 +139,8 @@ pub(super) fn configs(arguments: &Table, message_bytes_max: u64) -> Vec<(String,
     let message = i32::try_from(message_bytes_max + RECORD_BYTES).unwrap_or(i32::MAX);
     let bounds = stream_bounds::configs(arguments).into_iter();
     bounds
-        .chain([("max.message.bytes", Some(message.into()))])
-        .filter_map(|(key, value)| Some((key.to_owned(), value?.to_string())))
+        .chain([("max.message.bytes", Some(message.to_string()))])
+        .filter_map(|(key, value)| Some((key.to_owned(), value?)))
         .collect()
 }
 

@@ -116,6 +116,11 @@ pub(super) fn kafka(all: &mut Collected<'_>, resource: &Resource) -> Result<(), 
         &["rack", "key"],
         &kafka["rack"]["topologyKey"],
     );
+    if !kafka["tieredStorage"].is_null() {
+        let reason = "the brokers load no storage plug-in; state a bucket and its Secret as spec.objectStore, without which a tiered Topic is refused";
+        all.remarks
+            .push(origin.left_out("spec.kafka.tieredStorage", reason));
+    }
     let taken = [
         "authorization",
         "config",
@@ -125,6 +130,7 @@ pub(super) fn kafka(all: &mut Collected<'_>, resource: &Resource) -> Result<(), 
         "resources",
         "storage",
         "template",
+        "tieredStorage",
     ];
     own.report_unconverted(all, &taken, &NEEDLESS);
     let needless = [

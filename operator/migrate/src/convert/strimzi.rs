@@ -113,10 +113,10 @@ fn configs(
             let reason = format!("{refused}; the topic is not converted until this is corrected");
             all.remarks.push(origin.left_out(&field, reason));
             is_valid = false;
-        } else if key == "remote.storage.enable" && text.eq_ignore_ascii_case("true") {
-            let reason =
-                "there is no tiered storage; size the brokers' disks for the whole retention";
-            all.remarks.push(origin.left_out(&field, reason));
+        } else if key == api::config::tiering::ENABLE && text.eq_ignore_ascii_case("true") {
+            let note = "tiering needs spec.objectStore in the BrokerCluster; Millrace does not read Kafka's remote segments, so copy those records as any others";
+            all.remarks.push(origin.note(&field, note));
+            configs.insert(key.clone(), Some("true".to_owned()));
         } else {
             configs.insert(key.clone(), Some(normalized(key, text)));
         }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use api::admin::{self, Arguments};
 use crds::queue::{MAX_PRIORITY, QueueSpec, SINGLE_ACTIVE_CONSUMER};
 use crds::schema_check::{ARGUMENTS, CONFIGS};
+use crds::tiering;
 use crds::topic::{
     AVOIDED_ZONES, CLEANUP_POLICY, COMPACTION_CONFIGS, LEADER_ZONES, REQUIRED_ZONES, TopicSpec,
 };
@@ -51,6 +52,9 @@ const TOPIC: &[Field] = &[
     (CONFIGS[1], &["schema", "mode"], Exclusive),
     (CONFIGS[2], &["schema", "subject"], Exclusive),
     (CONFIGS[3], &["schema", "key"], Exclusive),
+    (tiering::CONFIGS[0], &["tiering"], Exclusive),
+    (tiering::CONFIGS[1], &["tiering", "localTime"], Exclusive),
+    (tiering::CONFIGS[2], &["tiering", "localBytes"], Exclusive),
 ];
 const DEAD_LETTER_EXCHANGE: &str = "x-dead-letter-exchange";
 const QUEUE: &[Field] = &[
@@ -76,6 +80,9 @@ const QUEUE: &[Field] = &[
     (ARGUMENTS[0], &["schema", "check"], Exclusive),
     (ARGUMENTS[1], &["schema", "mode"], Exclusive),
     (ARGUMENTS[2], &["schema", "subject"], Exclusive),
+    (tiering::ARGUMENTS[0], &["tiering"], Exclusive),
+    (tiering::ARGUMENTS[1], &["tiering", "localTime"], Exclusive),
+    (tiering::ARGUMENTS[2], &["tiering", "localBytes"], Exclusive),
 ];
 
 pub(super) fn of_topic(
@@ -87,10 +94,14 @@ pub(super) fn of_topic(
         let text = value
             .as_str()
             .map_or_else(|| value.to_string(), str::to_owned);
+        // The limits of tiering have a typed form only beside its switch.
+        let mut configs =
+            BTreeMap::from([(tiering::CONFIGS[0].to_owned(), Some("true".to_owned()))]);
+        configs.insert(key.to_owned(), Some(text));
         spec::topic::of(&admin::TopicSpec {
             partitions: None,
             replication_factor: None,
-            configs: [(key.to_owned(), Some(text))].into(),
+            configs,
         })
     };
     let values = before.configs().into_iter();
@@ -111,6 +122,9 @@ pub(super) fn of_queue(spec: &mut Value, before: &QueueSpec, arguments: &Argumen
         let mut queue = declared.clone();
         // The strategy has a typed form only beside an exchange.
         queue.arguments = [(DEAD_LETTER_EXCHANGE.to_owned(), json!(""))].into();
+        queue
+            .arguments
+            .insert(tiering::ARGUMENTS[0].to_owned(), json!(true));
         queue.arguments.insert(key.to_owned(), value.clone());
         spec::queue::of("/", &queue)
     };
@@ -146,7 +160,10 @@ impl Settings<'_> {
             }
         }
         if let Some(fields) = self.spec.as_object_mut() {
-            fields.retain(|name, field| *field != json!({}) || before[name] == *field);
+            // An empty `tiering` still tiers.
+            fields.retain(|name, field| {
+                *field != json!({}) || before[name] == *field || name == "tiering"
+            });
         }
     }
 

@@ -61,6 +61,9 @@ fn a_config_changes_where_the_manifest_states_it() {
         compaction: {minLag: 1s} | min.cleanable.dirty.ratio=0.2 | compaction: {minLag: 1s, minDirtyPercent: 20}
         compaction: {minLag: 1s} | min.cleanable.dirty.ratio=0.555 | config: {min.compaction.lag.ms: 1000, min.cleanable.dirty.ratio: '0.555'}
         schema: {check: Id} | millrace.schema.mode=observe | schema: {check: Id, mode: Observe}
+        tiering: {} | local.retention.ms=60000 | tiering: {localTime: 1m}
+        tiering: {localTime: 1m} | local.retention.ms= | tiering: {}
+        tiering: {localTime: 1m} | remote.storage.enable=false | config: {remote.storage.enable: false, local.retention.ms: 60000}
         | retention.ms=soon | !spec.retention.time
         | segment.byts=1 | !segment.byts
         replicationFactor: 1 | min.insync.replicas=2 | !cannot be above replicationFactor";

@@ -3,7 +3,7 @@
 use api::admin::{QueueKind, QueueSpec};
 use serde_json::Value;
 
-use super::{Untyped, bytes, duration, mapping, unless, word};
+use super::{Untyped, bytes, duration, mapping, tiering, unless, with_tiering, word};
 
 const OVERFLOWS: [(&str, &str); 3] = [
     ("drop-head", "DropHead"),
@@ -36,7 +36,11 @@ pub(crate) fn of(vhost: &str, queue: &QueueSpec) -> Value {
     ]);
     let priority = |value: &Value| Some(value.as_i64().filter(|n| *n > 0)?.into());
     let is_true = |value: &Value| (*value == true).then_some(Value::Bool(true));
-    mapping([
+    let tiering = match queue.kind {
+        QueueKind::Stream => tiering(&mut arguments, crds::tiering::ARGUMENTS),
+        _ => None,
+    };
+    let spec = mapping([
         ("vhost", unless(vhost, &"/")),
         ("type", kind.into()),
         ("durable", unless(queue.durable, &true)),
@@ -68,5 +72,6 @@ pub(crate) fn of(vhost: &str, queue: &QueueSpec) -> Value {
             arguments.optional("x-single-active-consumer", is_true),
         ),
         ("arguments", arguments.into_value()),
-    ])
+    ]);
+    with_tiering(spec, tiering)
 }

@@ -63,6 +63,18 @@ fn topic_configs_take_their_typed_fields_where_the_text_stays_the_same() {
             json!({"cleanup": "Delete", "config": {max_lag: 1000, "preallocate": true}}),
         ),
         (
+            json!({"remote.storage.enable": "true", "local.retention.ms": "21600000"}),
+            json!({"tiering": {"localTime": "6h"}}),
+        ),
+        (
+            json!({"remote.storage.enable": "true"}),
+            json!({"tiering": {}}),
+        ),
+        (
+            json!({"remote.storage.enable": "true", "local.retention.ms": "-2"}),
+            json!({"config": {"remote.storage.enable": true, "local.retention.ms": -2}}),
+        ),
+        (
             json!({required: "a,1"}),
             json!({"placement": {"requiredZones": ["a", "1"]}}),
         ),

@@ -8,7 +8,7 @@ use crds::topic::{
 };
 use serde_json::{Value, json};
 
-use super::{Untyped, bytes, duration, mapping, word};
+use super::{Untyped, bytes, duration, mapping, tiering, with_tiering, word};
 
 const CLEANUPS: [(&str, &str); 3] = [
     ("delete", "Delete"),
@@ -30,6 +30,7 @@ pub(crate) fn of(topic: &TopicSpec) -> Value {
     };
     let zones = [REQUIRED_ZONES, AVOIDED_ZONES, LEADER_ZONES];
     let placement = all_or_none(&mut config, &zones, placement);
+    let tiering = tiering(&mut config, crds::tiering::CONFIGS);
     let mut spec = mapping([
         ("partitions", json!(topic.partitions)),
         ("replicationFactor", json!(topic.replication_factor)),
@@ -47,7 +48,7 @@ pub(crate) fn of(topic: &TopicSpec) -> Value {
             *value = value.to_string().into();
         }
     }
-    spec
+    with_tiering(spec, tiering)
 }
 
 /// A number or a boolean, if Kafka's text of that is `text`.

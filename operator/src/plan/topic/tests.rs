@@ -38,6 +38,7 @@ fn topic(partitions: usize, rf: usize, configs: &[(&str, &str)]) -> admin::Topic
             .map(|(k, v)| ((*k).to_owned(), (*v).to_owned()))
             .collect(),
         min_insync_replicas: 1,
+        tiered_bytes: None,
     }
 }
 
@@ -231,4 +232,20 @@ fn a_topic_that_a_stream_has_made_is_planned_like_an_absent_one() {
         let absent = plan(&s, None, &THREE, &[]).unwrap();
         assert_eq!(plan(&s, Some(&made), &THREE, &[]).unwrap(), absent);
     }
+}
+
+#[test]
+fn tiering_changes_with_the_retention_and_is_refused_where_brokers_ignore_it() {
+    let fields = json!({"retention": {"time": "1h"}, "tiering": {"localTime": "1s"}});
+    let spec = with(&spec(None, None, None), &fields);
+    let plan = altered(&spec, &topic(1, 1, &[]));
+    assert_eq!((plan.configs.len(), plan.changes().len()), (1, 3));
+
+    let mut stored = topic(1, 1, &[(ENABLE, "true")]);
+    assert_eq!(
+        refused(&altered(&spec, &stored)),
+        [("tiering", "NotTiered")]
+    );
+    stored.tiered_bytes = Some(0);
+    assert!(altered(&spec, &stored).refusals.is_empty());
 }

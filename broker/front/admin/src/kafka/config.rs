@@ -73,6 +73,7 @@ pub(super) async fn edit_here(api: &Api, edit: ConfigEdit) -> Result<Vec<BrokerC
         changes,
     };
     let after = if edit.dry_run {
+        broker_config::tiering::Rules::of(&api.parts.config).check(&image, &command)?;
         rehearse(&image, command)?.0.into()
     } else {
         api.submit(command).await?;

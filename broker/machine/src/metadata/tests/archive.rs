@@ -4,9 +4,9 @@ use model::{Epoch, TopicPartition};
 use super::*;
 use crate::metadata::archive::{BACKUPS_MAX, Publication, Request};
 
-const TIMELINE: Uuid = Uuid::from_u128(7);
-const TOPIC: TopicId = TopicId(Uuid::from_u128(1));
-const LOG: LogKey = LogKey::Partition(TopicPartition {
+pub(super) const TIMELINE: Uuid = Uuid::from_u128(7);
+pub(super) const TOPIC: TopicId = TopicId(Uuid::from_u128(1));
+pub(super) const LOG: LogKey = LogKey::Partition(TopicPartition {
     topic: TOPIC,
     partition: 0,
 });
@@ -19,7 +19,7 @@ fn begin(store: &str, fresh: Uuid) -> Command {
     })
 }
 
-fn backed_up() -> Cluster {
+pub(super) fn backed_up() -> Cluster {
     let mut cluster = Cluster::with_racks(&["a"]);
     cluster.apply(Command::CreateTopic {
         name: "t".to_owned(),
@@ -31,7 +31,7 @@ fn backed_up() -> Cluster {
     cluster
 }
 
-fn publication() -> Publication {
+pub(super) fn publication() -> Publication {
     let object = ObjectName {
         timeline: TIMELINE,
         deadline_ms: 100,
@@ -48,12 +48,13 @@ fn publication() -> Publication {
             end: 5,
             epoch: 0,
             bytes: 1,
+            inherited: 0,
         },
         deadline_ms: 100,
     }
 }
 
-fn is_taken(cluster: &mut Cluster, publication: Publication) -> bool {
+pub(super) fn is_taken(cluster: &mut Cluster, publication: Publication) -> bool {
     let publications = vec![publication];
     cluster.done(Command::Archive(Request::Publish { publications }));
     cluster.image.archive.manifests.get(&LOG) == Some(&publication.manifest)

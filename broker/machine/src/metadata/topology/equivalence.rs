@@ -2,7 +2,7 @@
 
 use super::super::command::Refusal;
 use super::super::image::{Exchange, ExchangeKind, Queue, QueueKind};
-use super::{SHOWN_TOPIC, SOURCE_TOPIC, retention};
+use super::{SHOWN_TOPIC, SOURCE_TOPIC, retention, stream_bounds};
 use crate::queue::MAX_PARKED;
 use crate::routing::{checks, delayed_message, filter};
 use crate::value::{Table, Value};
@@ -93,6 +93,12 @@ pub fn queues(present: &Queue, asked: &Queue, quorum: bool) -> Result<(), Refusa
     same(&subject, "x-queue-type", asked_kind, kind)?;
     if !present.is_overridden(checks::CHECK) {
         asked_checks(&subject, &asked.arguments, &present.arguments)?;
+    }
+    // A client need not repeat a stream's tiering, but it must not believe in one that the stream lacks.
+    let tiering = stream_bounds::TIERING;
+    if kind == "stream" && asked.arguments.contains_key(tiering) && !present.is_overridden(tiering)
+    {
+        same_argument(&subject, tiering, &asked.arguments, &present.arguments)?;
     }
     for name in QUEUE_ARGUMENTS.iter().chain(of_kind) {
         if *name != "x-queue-type" && !present.is_overridden(name) {

@@ -6,9 +6,10 @@
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
-use super::super::config;
+use super::super::command::Command;
 use super::super::feature::Level;
 use super::super::image::{ConfigResource, Image, Queue, Vhost};
+use super::super::{config, tier};
 use super::stream;
 use crate::age::age_ms;
 use crate::policy::Matcher;
@@ -20,9 +21,31 @@ const LEVEL: Level = Level(7);
 /// Segments that Kafka allows. RabbitMQ's may be larger, and as small as they like.
 const SEGMENT_BYTES: RangeInclusive<i64> = (1 << 20)..=(i32::MAX as i64);
 
+/// A stream with `true` keeps its older messages in the object store. The other names of tiering begin with this one.
+pub const TIERING: &str = "x-tiering";
+/// [`TIERING`] in a policy.
+pub const TIERING_SETTING: &str = "tiering";
+pub const TIERING_LOCAL_MS: &str = "x-tiering-local-ms";
+pub const TIERING_LOCAL_BYTES: &str = "x-tiering-local-bytes";
+pub const TIERING_DELETE_ON_DISABLE: &str = "x-tiering-delete-on-disable";
+
+/// Whether the command has an argument or a setting of tiering. An older broker would ignore it.
+pub fn names_tiering(command: &Command) -> bool {
+    let (table, prefix) = match command {
+        Command::DeclareStream { arguments, .. } => (arguments, TIERING),
+        Command::OverrideQueue { overrides, .. } => (overrides, TIERING),
+        Command::SetPolicy { policy, .. } => (&policy.definition, TIERING_SETTING),
+        _ => return false,
+    };
+    table.keys().any(|name| name.starts_with(prefix))
+}
+
 /// The configs of a topic that a stream's arguments stand for, in milliseconds and bytes; `None` leaves one to the
 /// broker. An argument that cannot be read counts as missing.
-pub fn configs(arguments: &Table) -> [(&'static str, Option<i64>); 3] {
+pub fn configs(arguments: &Table) -> [(&'static str, Option<String>); 7] {
+    let text = |number: Option<i64>| number.map(|number| number.to_string());
+    let flag =
+        |name: &str| (arguments.get(name) == Some(&Value::Bool(true))).then(|| "true".to_owned());
     let number = |name: &str| match arguments.get(name) {
         Some(Value::Int(number)) => Some(*number),
         _ => None,
@@ -35,9 +58,13 @@ pub fn configs(arguments: &Table) -> [(&'static str, Option<i64>); 3] {
     let segment = number("x-stream-max-segment-size-bytes").map(|bytes| bytes.clamp(min, max));
     [
         // Kafka's default would delete after a week what RabbitMQ keeps.
-        ("retention.ms", Some(age.unwrap_or(-1))),
-        ("retention.bytes", number("x-max-length-bytes")),
-        ("segment.bytes", segment),
+        ("retention.ms", text(age.or(Some(-1)))),
+        ("retention.bytes", text(number("x-max-length-bytes"))),
+        ("segment.bytes", text(segment)),
+        (tier::ENABLE, flag(TIERING)),
+        (tier::DELETE_ON_DISABLE, flag(TIERING_DELETE_ON_DISABLE)),
+        ("local.retention.ms", text(number(TIERING_LOCAL_MS))),
+        ("local.retention.bytes", text(number(TIERING_LOCAL_BYTES))),
     ]
 }
 
@@ -104,7 +131,7 @@ fn write_changes(image: &mut Image, queue: &Queue, before: &Table, now: &Table) 
     let changes: Vec<_> = configs(now)
         .into_iter()
         .filter(|config| !before.contains(config))
-        .map(|(key, value)| (key.to_owned(), value.map(|value| value.to_string())))
+        .map(|(key, value)| (key.to_owned(), value))
         .collect();
     if !changes.is_empty() {
         let set = config::set(image, resource, changes);

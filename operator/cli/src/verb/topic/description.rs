@@ -62,6 +62,7 @@ pub(super) async fn run(admin: &Admin, format: Format, name: &str) -> Result<()>
     show(format, &description, partitions)?;
     if format == Format::Table {
         section(&totals(&description))?;
+        section(&tiered(&description))?;
         section(&self::groups(&description))?;
         section(&self::configs(&description))?;
     }
@@ -152,6 +153,14 @@ fn totals(description: &Description) -> Table<4> {
             known(figures.rate_in.map(|rate| format!("{rate:.1}"))),
             known(figures.dead_letters.map(|letters| letters.records)),
         ]);
+    }
+    table
+}
+
+fn tiered(description: &Description) -> Table<1> {
+    let mut table = Table::new(["TIERED"]);
+    if let Some(bytes) = description.topic.tiered_bytes {
+        table.row([cluster::size(bytes)]);
     }
     table
 }

@@ -88,14 +88,14 @@ fn an_unknown_key_costs_itself_and_an_invalid_value_costs_the_topic() {
     ]);
     assert_eq!(
         each(&output, "/spec"),
-        json!([{"clusterRef": {"name": "shop"}}])
+        json!([{"clusterRef": {"name": "shop"}, "tiering": {}}])
     );
     assert_remarks(
         &output,
         &[
             "in:1: left out: KafkaTopic 'a': spec.replica: unknown field",
             "in:1: left out: KafkaTopic 'a': spec.config.message.format.version: Kafka 4",
-            "in:1: left out: KafkaTopic 'a': spec.config.remote.storage.enable: there is no tiered storage",
+            "in:1: note: KafkaTopic 'a': spec.config.remote.storage.enable: tiering needs spec.objectStore",
             "in:2: left out: KafkaTopic 'b': spec.config.retention.ms: Invalid value 7d",
             "in:3: left out: KafkaTopic 'c': a Topic cannot state it (spec.minInSync: ",
         ],

@@ -1,0 +1,110 @@
+"""Every entrance obeys the rules for the settings of tiering."""
+
+import pika
+import yaml
+from brokers import Refused, millrace
+from case import Case
+from confluent_kafka import KafkaError, KafkaException
+from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic
+
+ENABLE, DELETE = "remote.storage.enable", "remote.log.delete.on.disable"
+
+
+def only(futures):
+    return next(iter(futures.values())).result()
+
+
+def alter(admin, changes, **options):
+    """`None` deletes a key of the topic `t`."""
+    entries = [ConfigEntry(key, value, incremental_operation=AlterConfigOpType.SET if value else AlterConfigOpType.DELETE) for key, value in changes.items()]
+    only(admin.incremental_alter_configs([ConfigResource("topic", "t", incremental_configs=entries)], **options))
+
+
+def system_enable(admin):
+    return only(admin.describe_configs([ConfigResource("broker", "0")]))["remote.log.storage.system.enable"].value
+
+
+def declare(cluster, name, arguments):
+    channel = cluster.channel()
+    with channel.connection:
+        channel.queue_declare(name, durable=True, arguments={"x-queue-type": "stream"} | arguments)
+
+
+class Rules(Case):
+    def with_store(self):
+        cluster = self.cluster(1, self.folder().settings("millrace.object.store."))
+        cluster.start()
+        return cluster
+
+    def assert_invalid(self, text, call, *arguments, **options):
+        with self.assertRaises(KafkaException) as raised:
+            call(*arguments, **options)
+        error = raised.exception.args[0]
+        self.assertEqual(error.code(), KafkaError.INVALID_CONFIG)
+        self.assertIn(text, error.str())
+
+    def test_a_cluster_without_a_store_refuses_tiering(self):
+        cluster = self.cluster(1, {"remote.log.storage.system.enable": "true"})
+        cluster.start()
+        admin = AdminClient(cluster.kafka)
+        self.assertEqual(system_enable(admin), "false")
+        for validate_only in (True, False):
+            self.assert_invalid("objectStore", only, admin.create_topics([NewTopic("t", 1, config={ENABLE: "true"})], validate_only=validate_only))
+        self.assertRaisesRegex(Refused, "objectStore", cluster.topic, "t", 1, {ENABLE: "true"})
+        self.assertRaisesRegex(pika.exceptions.ChannelClosedByBroker, "406.*objectStore", declare, cluster, "s", {"x-tiering": True})
+        policy = {"pattern": "s", "definition": {"tiering": True}}
+        self.assertRaisesRegex(Refused, "objectStore", cluster.running().http, "MANAGEMENT", "PUT", "/api/policies/%2f/p", policy)
+        cluster.topic("t", 1, {"retention.ms": 1000, "local.retention.ms": 2000})
+
+    def test_the_configs_of_a_tiered_topic_stay_valid(self):
+        cluster = self.with_store()
+        admin = AdminClient(cluster.kafka)
+        self.assertEqual(system_enable(admin), "true")
+        only(admin.create_topics([NewTopic("t", 1, config={ENABLE: "true", "local.retention.ms": "60000"})]))
+        self.assertIn("TIERED", cluster.millrace("topic", "show", "t"))
+        for validate_only in (True, False):
+            self.assert_invalid("cleanup.policy=delete", alter, admin, {"cleanup.policy": "compact"}, validate_only=validate_only)
+        self.assert_invalid("not be more than retention.ms", alter, admin, {"retention.ms": "1000"})
+        self.assert_invalid(DELETE, alter, admin, {ENABLE: None})
+        with self.assertWarns(DeprecationWarning):
+            self.assert_invalid(DELETE, only, admin.alter_configs([ConfigResource("topic", "t", set_config={"retention.ms": "-1"})]))
+        self.assertRaisesRegex(Refused, DELETE, cluster.topic, "t", 1, {ENABLE: "false"})
+        alter(admin, {ENABLE: "false", DELETE: "true"})
+
+    def test_arguments_and_policies_tier_a_stream_and_do_not_end_that_by_accident(self):
+        cluster = self.with_store()
+
+        def configs(topic):
+            return cluster.admin("GET", f"topics/{topic}")["configs"]
+
+        def policy(method, definition=None):
+            cluster.running().http("MANAGEMENT", method, "/api/policies/%2f/p", definition and {"pattern": "^plain$", "definition": definition})
+
+        declare(cluster, "own", {"x-tiering": True, "x-tiering-local-ms": 60000})
+        declare(cluster, "own", {})
+        self.assertEqual((configs("own")[ENABLE], configs("own")["local.retention.ms"]), ("true", "60000"))
+        self.assertRaisesRegex(Refused, "x-tiering-delete-on-disable", cluster.admin, "PUT", "vhosts/%2f/queues/own/overrides", {"arguments": {"x-tiering": None}})
+
+        declare(cluster, "plain", {})
+        self.assertRaisesRegex(pika.exceptions.ChannelClosedByBroker, "inequivalent arg 'x-tiering'", declare, cluster, "plain", {"x-tiering": True})
+        policy("PUT", {"tiering": True})
+        self.assertEqual(configs("plain")[ENABLE], "true")
+        self.assertRaisesRegex(Refused, "tiering-delete-on-disable", policy, "DELETE")
+        policy("PUT", {"tiering-delete-on-disable": True})
+        self.assertNotIn(ENABLE, configs("plain"))
+
+    def test_check_refuses_tiering_in_a_cluster_without_a_store(self):
+        def check(cluster):
+            tiered = {"clusterRef": {"name": "shop"}, "tiering": {"localTime": "6h"}}
+            specs = {"Topic": tiered, "Queue": tiered | {"type": "Stream", "name": "s"}}
+            if cluster is not None:
+                specs["BrokerCluster"] = {"replicas": 1, "storage": {"size": "1Gi"}} | cluster
+            file = self.scratch() / "manifests.yaml"
+            file.write_text(yaml.safe_dump_all({"apiVersion": "millrace.dev/v1", "kind": kind, "metadata": {"name": "shop"}, "spec": spec} for kind, spec in specs.items()))
+            return millrace("check", "-f", file)
+
+        for cluster in (None, {"objectStore": {"url": "file://store"}}):
+            ended = check(cluster)
+            self.assertEqual(ended.returncode, 0, ended.stderr)
+        ended = check({})
+        self.assertEqual((ended.stdout + ended.stderr).count("spec.objectStore"), 2, ended)
