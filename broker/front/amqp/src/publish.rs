@@ -9,6 +9,7 @@ use broker_queue::{Message, PublishTally};
 use broker_queue_store::values;
 use machine::access::Action;
 use machine::metadata::feature::Level;
+use machine::policy::RESTORED_FROM;
 use machine::routing;
 use uuid::Uuid;
 
@@ -38,6 +39,10 @@ pub(super) enum Error {
     },
     #[error("fast reply consumer does not exist")]
     NoReplyConsumer,
+    #[error(
+        "queue '{name}' in vhost '{vhost}' is being restored and takes no message; wait until `millrace restore status` shows it as done"
+    )]
+    Restoring { name: Arc<str>, vhost: Arc<str> },
     #[error(transparent)]
     Denied(#[from] Denied),
     #[error(transparent)]
@@ -187,6 +192,23 @@ pub(super) fn route(
         message,
         returned,
     })
+}
+
+/// Refuses a publish to a queue that a restore is filling. A channel without confirms would not hear the queue's refusal.
+#[inline]
+pub(super) fn check_not_restoring(client: &Client, to: &routing::Routed) -> Result<(), Error> {
+    let later = to.later.iter().flat_map(|later| later.queues.iter());
+    let queues = to.queues.iter().chain(later);
+    for queue in queues.filter(|queue| queue.arguments.contains_key(RESTORED_FROM)) {
+        // A filling that begins again has a new queue with the same name.
+        let image = client.front.metadata.image();
+        let present = (image.vhosts.get(&queue.vhost)).and_then(|of| of.queues.get(&queue.name));
+        if present.is_some_and(|of| image.restore.is_filling(of.id)) {
+            let (name, vhost) = (queue.name.clone(), queue.vhost.clone());
+            return Err(Error::Restoring { name, vhost });
+        }
+    }
+    Ok(())
 }
 
 /// Repeats the access checks of [`route`], for a publish that waits for its commit.

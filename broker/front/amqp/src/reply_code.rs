@@ -87,6 +87,7 @@ fn publish_code(error: &publish::Error) -> ReplyCode {
     use publish::Error as E;
     match error {
         E::NoExchange { .. } => ReplyCode::NotFound,
+        E::Restoring { .. } => ReplyCode::ResourceLocked,
         E::InternalExchange { .. } | E::Denied(_) => ReplyCode::AccessRefused,
         E::UserId { .. }
         | E::Expiration { .. }

@@ -131,6 +131,7 @@ impl<'a> Burst<'a> {
             || routed.later.is_some()
             || !routed.histories.is_empty()
             || !routed.checked.is_empty()
+            || crate::publish::check_not_restoring(self.client, routed).is_err()
         {
             return None;
         }

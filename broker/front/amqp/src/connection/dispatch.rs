@@ -314,7 +314,10 @@ impl Connection {
             self.metrics.messages_unroutable.inc();
         }
         let seq = match &mut channel.mode {
-            Mode::Plain => None,
+            Mode::Plain => {
+                publish::check_not_restoring(&self.client, &routed.to)?;
+                None
+            }
             Mode::Confirm(confirms) => Some(confirms.number()),
             Mode::Transaction(transaction) => {
                 return Ok(transaction.publish(routed, &self.client.front)?);
