@@ -1,6 +1,6 @@
 //! Restores from the object store: of a whole new cluster, and of one topic or one queue beside a live one.
 //!
-//! The metadata say what is to be done, and each broker does its part. Progress is only in memory, and the controller asks
+//! The metadata hold the orders, and each broker does its part. Progress is only in memory, and the controller asks
 //! for it. A broker that restarts does its part again.
 //!
 //! ```text
@@ -8,6 +8,7 @@
 //! job:     admin API: point -> plan -> metadata => workers: replicas or messages => controller: completes
 //! ```
 
+mod attendance;
 mod contents;
 mod copier;
 mod copy;
@@ -17,7 +18,9 @@ mod jobs;
 mod order;
 mod publisher;
 mod report;
+mod seam;
 mod settings;
+mod slab_copy;
 mod trouble;
 mod view;
 
@@ -30,6 +33,7 @@ use std::time::Duration;
 use api::admin::ClusterRestore;
 use archive::Store;
 use broker_metadata as metadata;
+use broker_partition::tier::Stores;
 use broker_peer::Mesh;
 use broker_queue::Queues;
 use broker_raft::Groups;
@@ -51,7 +55,7 @@ use trouble::Trouble;
 const NARRATION_INTERVAL: Duration = Duration::from_millis(500);
 const OVERTAKEN: &str = "nothing is restored, because a broker without the millrace.restore keys has served and the cluster is no longer empty; empty the data directories of all brokers, give all of them the keys, and start them";
 
-/// What the restores of a broker stand on.
+/// The dependencies of a broker's restores.
 pub struct Parts {
     /// Set if the keys ask for a restore of the cluster.
     pub settings: Option<Settings>,
@@ -140,18 +144,27 @@ impl Restores {
                     return Err(OVERTAKEN.to_owned());
                 }
             }
-            self.0.board.end_waiting();
-            if self.0.metadata.image().restore.cluster.is_some()
-                && let Err(error) = self.on_disk(directory::end).await
-            {
-                tracing::warn!(%error, "the mark of the restore is not removed");
-            }
-            if self.0.settings.is_some() {
-                let message = self.status().await.message;
-                tracing::info!("{message}");
-            }
-            Ok(())
+            self.end_waiting(groups).await
         })
+    }
+
+    async fn end_waiting(&self, groups: &Groups) -> Result<(), String> {
+        let (image, settings) = (self.0.metadata.image(), self.0.settings.as_ref());
+        let opened = image.restore.cluster.as_ref().map(|attempt| attempt.id);
+        let ignored = settings.filter(|_| opened.is_none());
+        self.0.board.end_waiting(ignored.map(Settings::store));
+        if let Some(opened) = opened {
+            let ended = copier::end(self, groups, opened).await;
+            ended.map_err(|trouble| trouble.to_string())?;
+        }
+        if settings.is_some() {
+            let status = view::cluster(&image, settings, &report::Reports::new());
+            match status.problem {
+                Some(problem) => tracing::error!("{}; {problem}", status.message),
+                None => tracing::info!("{}", status.message),
+            }
+        }
+        Ok(())
     }
 
     /// A broker without the keys would serve, and the first write would then prevent the restore.
@@ -168,9 +181,7 @@ impl Restores {
             let Some(id) = keyed.first() else {
                 break;
             };
-            let reason = format!(
-                "broker {id} is set to restore the cluster, and this broker is not; give all brokers the same millrace.restore keys, and restart them"
-            );
+            let reason = view::keyless(*id);
             if self.0.waiting.lock().replace(reason.clone()).is_none() {
                 tracing::warn!("{reason}");
             }
@@ -179,7 +190,7 @@ impl Restores {
         *self.0.waiting.lock() = None;
     }
 
-    /// Why this broker does not serve yet, if a restore is the cause.
+    /// The reason for which a restore holds this broker back.
     pub fn waiting_reason(&self) -> Option<String> {
         self.0.waiting.lock().clone()
     }
@@ -187,7 +198,7 @@ impl Restores {
     /// Carries out jobs until `stop`. `store` is the cluster's own.
     pub fn run_jobs(
         &self,
-        store: Store,
+        (store, stores): (Store, Stores),
         queues: Queues,
         stop: CancellationToken,
     ) -> BoxFuture<'static, ()> {
@@ -195,6 +206,7 @@ impl Restores {
         let worker = jobs::Worker {
             restores: self.clone(),
             store,
+            stores,
             queues,
         };
         Box::pin(async move {
@@ -203,7 +215,10 @@ impl Restores {
     }
 
     pub async fn status(&self) -> ClusterRestore {
-        let reports = match self.is_pending() {
+        let image = self.0.metadata.image();
+        // Another broker may have keys that this one lacks.
+        let is_unrestored = image.restore.cluster.is_none() && image.level >= LEVEL;
+        let reports = match self.is_pending() || is_unrestored {
             true => report::gather(&self.0.mesh).await,
             false => report::Reports::new(),
         };

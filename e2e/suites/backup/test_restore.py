@@ -104,7 +104,60 @@ class Whole(Case):
         cluster.produce("orders", BODIES)
         restart(cluster, store.settings("millrace.restore.") | {"millrace.restore.time": rfc3339(point["time_ms"])})
         self.assertEqual(cluster.values("orders"), BODIES)
-        self.assertEqual(job(cluster, "status")["cluster"]["phase"], "ignored")
+        ignored = job(cluster, "status")["cluster"]
+        self.assertEqual(ignored["phase"], "ignored")
+        self.assertIn("empty the data directories", ignored["problem"])
+        self.assertRegex(cluster.running().log.read_text(), "ERROR.*nothing is restored from")
+
+    def test_a_blank_cluster_that_has_served_and_taken_points_is_restored_when_it_gets_the_keys(self):
+        store = self.folder()
+        parent = self.backed_up(store)
+        fill(parent)
+        parent.await_point()
+        parent.kill()
+
+        cluster = self.backed_up(store, 3)
+        cluster.await_point()
+        keys = "".join(f"{key}={value}\n" for key, value in store.settings("millrace.restore.").items())
+        for broker in reversed(cluster.brokers):
+            broker.kill()
+            broker.config.write_text(broker.config.read_text() + keys)
+            broker.launch()
+            if broker.node == 2:
+                await_problem(cluster, "broker 2 is set to restore the cluster")
+        until("the brokers", lambda: all(broker.is_ready() for broker in cluster.brokers))
+        self.assert_filled(cluster)
+        cluster.await_point()
+        self.assertEqual(len(store.listed()), 3)
+
+    def test_every_broker_reports_keys_that_one_of_them_ignores(self):
+        store = self.folder()
+        cluster = self.cluster(3, {})
+        cluster.start()
+        cluster.topic("first")
+        keyed = cluster.brokers[2]
+        keyed.kill()
+        keyed.config.write_text(keyed.config.read_text() + f"millrace.restore.url={store.location['url']}\n")
+        keyed.start()
+        self.assertEqual(await_problem(cluster, "empty the data directories")["phase"], "ignored")
+
+    def test_a_restored_cluster_that_keeps_its_keys_takes_a_further_broker(self):
+        store = self.folder()
+        parent = self.backed_up(store)
+        fill(parent)
+        parent.await_point()
+        parent.kill()
+
+        cluster = self.restoring(store, 4, {"millrace.restore.brokers": 3})
+        cluster.launch(without=3)
+        until("the voters", lambda: all(broker.is_ready() for broker in cluster.brokers[:3]))
+        cluster.millrace("restore", "finish")
+        added = cluster.brokers[3]
+        added.config.write_text(added.config.read_text().replace("restore.brokers=3", "restore.brokers=4"))
+        added.start()
+        seen = added.http("ADMIN", "GET", "/v1/restore")
+        self.assertEqual((seen["phase"], seen["problem"]), ("finished", None))
+        self.assert_filled(cluster)
 
     def test_a_broker_without_the_keys_waits_for_those_with_them(self):
         store = self.folder()
@@ -177,27 +230,56 @@ class Whole(Case):
         cluster.publish("quorum", [b"first"], "quorum")
         self.assertEqual(cluster.drain("quorum"), [b"first"])
 
-    def test_a_restore_onto_more_brokers_survives_kills_and_a_replaced_disk(self):
+    def halted(self, size, settings=None, parent_size=1):
+        """A cluster that cannot finish its restore before the returned function is called."""
         store = self.folder()
-        parent = self.backed_up(store)
+        parent = self.backed_up(store, parent_size)
         fill(parent)
         parent.topic("large")
         parent.produce("large", [b"x" * 500_000])
         parent.await_point()
         parent.kill()
-        # Only the broker that gets the large topic cannot finish.
+        # Only the brokers that get the large topic cannot finish.
         largest = max(store.files("objects"), key=lambda file: file.stat().st_size)
         aside = Path(shutil.copy(largest, self.scratch()))
         largest.write_bytes(largest.read_bytes().replace(b"x" * 1000, b"y" * 1000))
 
-        cluster = self.restoring(store, 4)
+        cluster = self.restoring(store, size, settings)
         cluster.launch()
         self.assertEqual(await_problem(cluster, largest.name)["phase"], "copying")
-        cluster.brokers[0].kill()
-        await_problem(cluster, "change millrace.restore.brokers on all brokers")
+        return cluster, lambda: aside.rename(largest)
+
+    def test_a_broker_that_returns_with_an_empty_disk_writes_its_replicas_again(self):
+        cluster, repair = self.halted(3, parent_size=3)
+        lost = cluster.brokers[0]
+        lost.kill()
+        await_problem(cluster, "broker 0 does not answer")
+        shutil.rmtree(lost.data)
+        repair()
+        lost.start()
+        cluster.brokers[1].kill()
+        self.assertEqual((cluster.values("orders", 1), cluster.drain("quorum")), (BODIES, BODIES))
+
+    def test_a_restore_goes_on_without_a_lost_broker_which_catches_up_later(self):
+        cluster, repair = self.halted(3, {"millrace.restore.absence.ms": 3000}, parent_size=3)
+        lost, *others = cluster.brokers
+        lost.kill()
+        repair()
+        until("the other brokers", lambda: all(broker.is_ready() for broker in others))
+        self.assert_filled(cluster)
+        cluster.produce("orders", [b"new"], partition=1)
+
+        lost.start()
+        self.assertIn("its unfinished replicas are removed", lost.log.read_text())
+        until("three replicas in sync", lambda: all(len(of["isr"]) == 3 for of in cluster.admin("GET", "topics/orders")["partitions"]))
+        until("three members of each shard", lambda: all(len(of["members"]) == 3 for of in cluster.admin("GET", "shards")))
+        self.assertEqual(cluster.values("orders", 1), [*BODIES, b"new"])
+
+    def test_a_restore_onto_more_brokers_survives_kills_and_a_replaced_disk(self):
+        cluster, repair = self.halted(4)
         cluster.kill()
         shutil.rmtree(cluster.brokers[1].data)
-        aside.rename(largest)
+        repair()
         cluster.start()
         self.assert_filled(cluster)
         self.assertEqual(cluster.values("large"), [b"x" * 500_000])
@@ -348,6 +430,10 @@ class Single(Case):
         with channel.connection:
             for _ in range(3):
                 self.assertRaises(pika.exceptions.NackError, channel.basic_publish, "", "kept", b"a client's")
+            unconfirmed = channel.connection.channel()
+            with self.assertRaisesRegex(pika.exceptions.ChannelClosedByBroker, "405.*is being restored"):
+                unconfirmed.basic_publish("", "kept", b"a client's")
+                unconfirmed.basic_qos(prefetch_count=1)
         self.assertRaisesRegex(Refused, "is being restored", cluster.admin, "POST", "vhosts/%2F/queues/kept/replay", {})
         cluster.kill()
         for file, content in objects.items():

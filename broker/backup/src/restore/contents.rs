@@ -1,4 +1,4 @@
-//! What a point holds, and which of its logs each broker gets.
+//! The contents of a point, and the logs that each broker gets.
 
 use std::sync::Arc;
 
@@ -11,16 +11,19 @@ use model::archive::LogKey;
 use model::{BrokerId, TopicPartition};
 use serde::Serialize;
 
+use super::seam::Tiered;
 use super::trouble::Trouble;
 use super::{Settings, view};
 
-/// What a restore of the cluster would bring back.
+/// The objects that a restore of the cluster would bring back.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Contents {
     pub point: RestoredPoint,
     pub items: Vec<Item>,
-    /// One replica of everything.
+    /// One replica of everything that goes to the disks.
     pub bytes: u64,
+    /// Tiered records. They go to the disks too only if the new cluster has no object store.
+    pub tiered_bytes: u64,
 }
 
 /// The objects of one kind.
@@ -28,7 +31,7 @@ pub struct Contents {
 pub struct Item {
     pub kind: &'static str,
     pub count: usize,
-    /// `None` for what is only in the metadata.
+    /// On a disk. `None` for objects that are only in the metadata.
     pub bytes: Option<u64>,
 }
 
@@ -45,10 +48,13 @@ impl Settings {
             Ok::<_, Trouble>((catalog, image))
         };
         let (catalog, image) = read.await.map_err(|trouble| trouble.to_string())?;
-        let items = items(&image, &catalog);
+        let tiered = Tiered::of(&image, &catalog);
+        let items = items(&image, &catalog, &tiered);
+        let logs = || catalog.heads.keys().copied();
         Ok(Contents {
             point: view::point(&source(&catalog, |_| true)),
             bytes: items.iter().filter_map(|item| item.bytes).sum(),
+            tiered_bytes: tiered.stored_bytes(logs()),
             items,
         })
     }
@@ -103,7 +109,7 @@ fn partitions(topic: &Topic) -> impl Iterator<Item = LogKey> {
     })
 }
 
-fn items(image: &Image, catalog: &Catalog) -> Vec<Item> {
+fn items(image: &Image, catalog: &Catalog, tiered: &Tiered) -> Vec<Item> {
     let item = |kind, count, bytes| Item { kind, count, bytes };
     let topics = |kind, is_internal: bool| {
         let topics = || {
@@ -112,7 +118,7 @@ fn items(image: &Image, catalog: &Catalog) -> Vec<Item> {
                 .values()
                 .filter(|of| of.internal == is_internal)
         };
-        let bytes = catalog.bytes(topics().flat_map(|topic| partitions(topic)));
+        let bytes = tiered.local_bytes(catalog, topics().flat_map(|topic| partitions(topic)));
         item(kind, topics().count(), Some(bytes))
     };
     let vhosts = || image.vhosts.values();

@@ -3,15 +3,18 @@
 use std::sync::Arc;
 
 use archive::Store;
+use broker_partition::tier::Stores;
 use broker_raft::{GroupId, Groups};
 use machine::metadata::image::Image;
 use machine::metadata::restore::cluster::Attempt;
 use model::archive::LogKey;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
+use uuid::Uuid;
 
 use super::copy::{Layouts, Transfer, blocking, check_room};
 use super::report::Tracked;
+use super::seam::Tiered;
 use super::trouble::{Trouble, pause};
 use super::{Restores, Settings, contents, directory};
 use crate::source::{classic, groups, partitions};
@@ -47,6 +50,25 @@ pub(super) async fn run(restores: &Restores, settings: &Settings, store: &Store,
     }
 }
 
+/// The cluster has opened with the attempt `opened`. A broker that was lost meanwhile has logs that nothing may serve.
+pub(super) async fn end(restores: &Restores, groups: &Groups, opened: Uuid) -> Result<(), Trouble> {
+    let is_left_behind = restores.on_disk(move |path| directory::is_left_behind(path, opened));
+    if is_left_behind.await? {
+        tracing::warn!(
+            "the restore has gone on without this broker, so its unfinished replicas are removed"
+        );
+        erase(restores, groups).await?;
+    }
+    restores.on_disk(directory::end).await
+}
+
+async fn erase(restores: &Restores, groups: &Groups) -> Result<(), Trouble> {
+    for (shard, folder) in restores.on_disk(directory::begin).await? {
+        groups.erase(GroupId::shard(shard), folder).await?;
+    }
+    Ok(())
+}
+
 struct Copier<'a> {
     restores: &'a Restores,
     store: &'a Store,
@@ -78,11 +100,17 @@ impl Copier<'_> {
         let (restores, staged, id) = (self.restores, Arc::clone(&self.image), self.attempt.id);
         let image = blocking(move || staged.opened().map_err(std::io::Error::other)).await?;
         let logs = contents::logs_on(&image, restores.this());
-        let transfer = Transfer::of(self.store, &self.attempt.source, logs).await?;
+        let mut transfer = Transfer::of(self.store, &self.attempt.source, logs).await?;
+        let tiered = Tiered::of(&image, &transfer.catalog());
+        let stores = Stores {
+            own: None,
+            parent: Some(self.store.clone()),
+        };
+        let inherited = transfer.leave_in_store(&tiered, &stores).await?;
         let is_complete = restores.on_disk(move |path| Ok(directory::is_complete(path, id)));
         if !is_complete.await? {
             self.clear().await?;
-            let layouts = self.layouts(image, &transfer).await?;
+            let layouts = self.layouts(image, &transfer, inherited).await?;
             check_room(restores, transfer.bytes(), 0).await?;
             transfer.run(Box::new(layouts), tracked, &self.stop).await?;
             restores
@@ -104,13 +132,15 @@ impl Copier<'_> {
                 "the data directory has topics or queues of an earlier cluster, and a restore overwrites nothing; give the broker an empty one".to_owned(),
             ));
         }
-        for (shard, folder) in self.restores.on_disk(directory::begin).await? {
-            self.groups.erase(GroupId::shard(shard), folder).await?;
-        }
-        Ok(())
+        erase(self.restores, self.groups).await
     }
 
-    async fn layouts(&self, image: Image, transfer: &Transfer) -> Result<Layouts, Trouble> {
+    async fn layouts(
+        &self,
+        image: Image,
+        transfer: &Transfer,
+        inherited: partitions::Inherited,
+    ) -> Result<Layouts, Trouble> {
         let of_partitions = transfer.heads(|log| matches!(log, LogKey::Partition(_)));
         let of_shards = transfer.heads(|log| matches!(log, LogKey::Shard(_)));
         let of_classic = transfer.heads(|log| matches!(log, LogKey::Classic(_)));
@@ -119,7 +149,12 @@ impl Copier<'_> {
             let own = &restores.0;
             let (directory, queue_config) = (&own.directory, &own.queue_config);
             Ok(Layouts {
-                partitions: partitions::layout(directory, &own.config, &image, of_partitions)?,
+                partitions: partitions::layout(
+                    directory,
+                    &own.config,
+                    &image,
+                    (of_partitions, inherited),
+                )?,
                 shards: groups::layout(directory, &raft, queue_config, &image, of_shards)?,
                 classic: classic::layout(directory, queue_config, &image, of_classic)?,
             })

@@ -5,6 +5,7 @@ use std::io;
 use std::sync::Arc;
 
 use archive::{Catalog, Chunk, Head, Store};
+use broker_partition::tier::Stores;
 use broker_runtime::disk::Disk;
 use futures::StreamExt as _;
 use machine::metadata::restore::Source;
@@ -13,14 +14,18 @@ use tokio_util::sync::CancellationToken;
 
 use super::Restores;
 use super::report::Tracked;
+use super::seam::Tiered;
 use super::trouble::Trouble;
 use crate::source::Layout;
+use crate::source::partitions::Inherited;
 
 /// The logs of a point that one broker writes.
 pub(super) struct Transfer {
     store: Store,
     catalog: Arc<Catalog>,
     logs: BTreeSet<LogKey>,
+    /// About the size of the logs on the disk.
+    bytes: u64,
 }
 
 /// Gives each log to the layout of its kind.
@@ -56,14 +61,33 @@ impl Transfer {
     ) -> Result<Self, Trouble> {
         let timeline = store.timeline(source.timeline);
         let catalog = Arc::new(timeline.catalog(source.point.number).await?);
-        let logs = logs
-            .into_iter()
-            .filter(|log| catalog.heads.contains_key(log));
+        let logs = logs.into_iter();
+        let logs: BTreeSet<_> = logs.filter(|log| catalog.heads.contains_key(log)).collect();
         Ok(Self {
             store: store.clone(),
-            logs: logs.collect(),
+            bytes: catalog.bytes(logs.iter().copied()),
+            logs,
             catalog,
         })
+    }
+
+    /// Moves the start of each tiered log to its seam. Returns the producers at the seams.
+    pub(super) async fn leave_in_store(
+        &mut self,
+        tiered: &Tiered,
+        stores: &Stores,
+    ) -> Result<Inherited, Trouble> {
+        let logs = self.logs.iter().copied();
+        self.bytes = tiered.local_bytes(&self.catalog, logs.clone());
+        let seams = tiered.seams((stores, &self.catalog), logs).await?;
+        let mut inherited = Inherited::new();
+        for (log, seam) in seams {
+            if let Some(head) = Arc::make_mut(&mut self.catalog).heads.get_mut(&log) {
+                head.start = seam.offset;
+                inherited.insert(log, seam.producers);
+            }
+        }
+        Ok(inherited)
     }
 
     pub(super) fn catalog(&self) -> Arc<Catalog> {
@@ -71,7 +95,7 @@ impl Transfer {
     }
 
     pub(super) fn bytes(&self) -> u64 {
-        self.catalog.bytes(self.logs.iter().copied())
+        self.bytes
     }
 
     pub(super) fn heads(&self, is_wanted: fn(&LogKey) -> bool) -> BTreeMap<LogKey, Head> {

@@ -3,29 +3,33 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use archive::Store;
+use archive::{At, Catalog, Selector, Store};
 use machine::metadata::command::Command;
 use machine::metadata::feature::Levels;
 use machine::metadata::image::Image;
 use machine::metadata::restore::cluster::{self, Attempt, Phase, Request};
-use machine::metadata::restore::transplant;
+use machine::metadata::restore::{keep_places, tiers, transplant};
 use model::BrokerId;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 use uuid::Uuid;
 
-use super::report::{self, Reports};
+use super::attendance::{self, Silence, roll_call};
+use super::seam::Tiered;
 use super::trouble::{Trouble, carried_out, pause};
-use super::{Restores, Settings, contents, copy};
+use super::{Restores, Settings, contents, copy, report};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Runs until it is dropped. It is idle while another broker is the controller.
 pub(super) async fn run(restores: &Restores, settings: &Settings, store: &Store) {
-    let mut failures = 0;
+    let (mut failures, mut silence) = (0, Silence::default());
     loop {
         let outcome = match restores.0.metadata.controller() == Some(restores.this()) {
-            true => step(restores, settings, store).await,
-            false => Ok(()),
+            true => step(restores, (settings, store), &mut silence).await,
+            false => {
+                silence = Silence::default();
+                Ok(())
+            }
         };
         let problem = outcome.err().map(|trouble| trouble.advice());
         (restores.0.board).edit(|report| report.problem.clone_from(&problem));
@@ -39,62 +43,51 @@ pub(super) async fn run(restores: &Restores, settings: &Settings, store: &Store)
     }
 }
 
-/// The brokers that get the data, or why the restore waits.
-pub(super) fn roll_call(settings: &Settings, reports: &Reports) -> Result<Vec<BrokerId>, String> {
-    let keys = settings.keys();
-    if let Some((id, report)) = reports
-        .iter()
-        .find(|(_, of)| of.keys.as_ref() != Some(&keys))
-    {
-        return Err(disagreement(*id, report.keys.as_deref(), &keys));
-    }
-    let present: Vec<BrokerId> = reports.keys().copied().collect();
-    if let Some(id) = settings.named.iter().find(|id| !present.contains(id)) {
-        return Err(absence(*id));
-    }
-    match present.len() < settings.brokers_min {
-        true => Err(format!(
-            "{} of {} brokers have started; start the others, or lower millrace.restore.brokers",
-            present.len(),
-            settings.brokers_min
-        )),
-        false => Ok(present),
-    }
-}
-
-pub(super) fn absence(id: BrokerId) -> String {
-    format!("broker {id} has not registered or does not answer; start it")
-}
-
-pub(super) fn disagreement(id: BrokerId, theirs: Option<&str>, keys: &str) -> String {
-    let theirs = theirs.unwrap_or("nothing");
-    format!(
-        "broker {id} is set to restore ({theirs}) and not ({keys}); give all brokers the same millrace.restore keys, and restart them"
-    )
-}
-
-async fn step(restores: &Restores, settings: &Settings, store: &Store) -> Result<(), Trouble> {
+async fn step(
+    restores: &Restores,
+    (settings, store): (&Settings, &Store),
+    silence: &mut Silence,
+) -> Result<(), Trouble> {
     let reports = report::gather(&restores.0.mesh).await;
     let image = restores.0.metadata.image();
+    let silent = attendance::silent(image.brokers.keys().copied(), &reports);
+    let lost = silence.observe(silent, Instant::now(), settings.patience);
     if let Some(attempt) = image
         .staged_attempt()
         .filter(|of| of.keys == settings.keys())
     {
         let brokers = attempt.brokers.iter().copied();
-        let Some(lives) = report::all_done(&reports, attempt.id, brokers) else {
+        if let Some(lives) = report::all_done(&reports, attempt.id, brokers) {
+            let attempt = attempt.id;
+            return submit(restores, Request::Open { attempt, lives }.into()).await;
+        }
+        if !attendance::is_outdated(attempt, &reports, &lost) {
             return Ok(());
-        };
-        let attempt = attempt.id;
-        return submit(restores, Request::Open { attempt, lives }.into()).await;
+        }
     }
     let is_known = |brokers: &Vec<_>| brokers.iter().all(|id| image.brokers.contains_key(id));
-    let Some(brokers) = roll_call(settings, &reports).ok().filter(is_known) else {
+    let Some(brokers) = roll_call(settings, &reports, &lost).ok().filter(is_known) else {
         return Ok(());
     };
     if image.level.0 < Levels::BUILD.max {
         return raise_level(restores, &image).await;
     }
-    begin(restores, (settings, store), image, brokers).await
+    for id in &lost {
+        tracing::warn!(broker = %id, "the restore goes on without a broker that does not answer");
+        fence(restores, &image, *id).await?;
+    }
+    begin(restores, (settings, store), image, (brokers, lost)).await
+}
+
+/// A lost broker may have served the blank cluster.
+async fn fence(restores: &Restores, image: &Image, id: BrokerId) -> Result<(), Trouble> {
+    match image.brokers.get(&id).filter(|broker| !broker.fenced) {
+        Some(broker) => {
+            let epoch = broker.epoch;
+            submit(restores, Command::FenceBroker { id, epoch }).await
+        }
+        None => Ok(()),
+    }
 }
 
 /// A cluster whose first broker was killed early has not begun at the newest level.
@@ -114,28 +107,50 @@ async fn raise_level(restores: &Restores, image: &Image) -> Result<(), Trouble> 
     submit(restores, raise).await
 }
 
+/// An earlier attempt with the same keys has chosen the point.
+async fn point(settings: &Settings, store: &Store, own: &Image) -> Result<Catalog, Trouble> {
+    let earlier = own.restore.cluster.as_deref();
+    if let Some(Attempt { source, .. }) = earlier.filter(|of| of.keys == settings.keys()) {
+        let timeline = store.timeline(source.timeline);
+        return Ok(timeline.catalog(source.point.number).await?);
+    }
+    let mut selector = settings.selector.clone();
+    // A blank cluster that has served may have written points of its own to this store.
+    if let Some(blank) = &own.archive.timeline
+        && let Selector {
+            timeline: None,
+            at: At::Newest,
+        } = selector
+    {
+        let mut others = store.timelines().await?;
+        others.retain(|id| *id != blank.id);
+        selector.timeline = others.first().copied().filter(|_| others.len() == 1);
+    }
+    Ok(store.select(&selector).await?)
+}
+
 async fn begin(
     restores: &Restores,
     (settings, store): (&Settings, &Store),
     own: Arc<Image>,
-    brokers: Vec<BrokerId>,
+    (brokers, lost): (Vec<BrokerId>, Vec<BrokerId>),
 ) -> Result<(), Trouble> {
-    let keys = settings.keys();
-    // An earlier controller has chosen the point, and has not staged all of its image.
-    let catalog = match own.restore.cluster.as_deref().filter(|of| of.keys == keys) {
-        Some(Attempt { source, .. }) => {
-            let timeline = store.timeline(source.timeline);
-            timeline.catalog(source.point.number).await?
-        }
-        None => store.select(&settings.selector).await?,
-    };
-    let catalog = Arc::new(catalog);
+    let (keys, has_own_store) = (settings.keys(), settings.has_own_store);
+    let catalog = Arc::new(point(settings, store, &own).await?);
     let parent = contents::image(store, &catalog).await?;
     let store = store.identity().to_owned();
     let (attempt, parts) = copy::blocking(move || {
-        let image = transplant(&parent, &own, &brokers);
+        let mut image = transplant(&parent, &own, &brokers);
+        keep_places(&mut image, &parent, &lost);
+        match has_own_store {
+            true => tiers::adopt(&mut image, Tiered::of(&parent, &catalog).all()),
+            false => tiers::drop_settings(&mut image),
+        }
+        let tiered = Tiered::of(&image, &catalog);
         let parts = cluster::parts(&image);
-        let bytes = |id: &BrokerId| catalog.bytes(contents::logs_on(&image, *id).into_iter());
+        let bytes = |id: &BrokerId| {
+            tiered.local_bytes(&catalog, contents::logs_on(&image, *id).into_iter())
+        };
         let attempt = Attempt {
             id: Uuid::new_v4(),
             keys,
@@ -167,40 +182,4 @@ async fn begin(
 async fn submit(restores: &Restores, command: Command) -> Result<(), Trouble> {
     let reply = restores.0.metadata.submit_as_leader(command).await;
     Ok(carried_out(reply)?)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::super::report::Report;
-    use super::super::settings::tests::{URL, read};
-    use super::*;
-
-    #[test]
-    fn a_restore_begins_when_enough_brokers_wait_with_the_same_keys() {
-        let mut settings = read(&[URL, ("brokers", "3")]).unwrap().unwrap();
-        settings.named = [BrokerId(0)].into();
-        let (same, other) = (Some(settings.keys()), Some("other".to_owned()));
-        let call = |brokers: &[(i32, &Option<String>)]| {
-            let reports = brokers.iter().map(|(id, keys)| {
-                let report = Report {
-                    keys: (*keys).clone(),
-                    ..Report::default()
-                };
-                (BrokerId(*id), report)
-            });
-            roll_call(&settings, &reports.collect()).map(|brokers| brokers.len())
-        };
-        assert_eq!(
-            call(&[(0, &same), (1, &same), (2, &same), (3, &same)]),
-            Ok(4)
-        );
-        for (brokers, cause) in [
-            (&[(0, &same), (1, &same)][..], "2 of 3"),
-            (&[(1, &same), (2, &same), (3, &same)], "broker 0 has not"),
-            (&[(0, &same), (1, &same), (2, &other)], "broker 2 is set"),
-            (&[(0, &same), (1, &None), (2, &same)], "broker 1 is set"),
-        ] {
-            assert!(call(brokers).unwrap_err().contains(cause), "{cause}");
-        }
-    }
 }

@@ -1,4 +1,4 @@
-//! What restores keep in the data directory beside the logs. Every function blocks.
+//! The files of restores in the data directory, beside the logs. Every function blocks.
 
 use std::fs::{self, File};
 use std::io::{self, Write as _};
@@ -19,6 +19,14 @@ pub(super) fn is_complete(directory: &Path, attempt: Uuid) -> bool {
     fs::read_to_string(directory.join(MARKER)).is_ok_and(|text| text == attempt.to_string())
 }
 
+/// Whether the directory has logs of another attempt than the one that has opened, or an unfinished part of them.
+pub(super) fn is_left_behind(directory: &Path, opened: Uuid) -> io::Result<bool> {
+    match fs::read(directory.join(MARKER)) {
+        Ok(text) => Ok(text != opened.to_string().as_bytes()),
+        Err(error) => unless_missing(Err(error)).map(|()| false),
+    }
+}
+
 /// Whether the directory has logs that no unfinished restore has written. The metadata may have been lost without them.
 pub(super) fn has_other_logs(directory: &Path) -> io::Result<bool> {
     let mut has_logs = false;
@@ -28,11 +36,14 @@ pub(super) fn has_other_logs(directory: &Path) -> io::Result<bool> {
     Ok(has_logs && !directory.join(MARKER).try_exists()?)
 }
 
-/// Removes the classic queues of an earlier attempt, and returns its shards with their folders.
+/// Removes the partitions and classic queues of an earlier attempt, and returns its shards with their folders.
 pub(super) fn begin(directory: &Path) -> io::Result<Vec<(ShardId, PathBuf)>> {
     mark(directory, "")?;
-    for queue in folders(&directory.join(QUEUES))? {
-        fs::remove_dir_all(queue)?;
+    for kind in [PARTITIONS, QUEUES] {
+        for log in folders(&directory.join(kind))? {
+            fs::remove_dir_all(log)?;
+        }
+        unless_missing(File::open(directory.join(kind)).and_then(|of| of.sync_all()))?;
     }
     let shard = |path: PathBuf| Some((ShardId(path.file_name()?.to_str()?.parse().ok()?), path));
     let shards = folders(&directory.join(SHARDS))?;
@@ -99,7 +110,9 @@ mod tests {
         let left = [(ShardId(3), directory.join("shards/3"))];
         assert_eq!(begin(directory).unwrap(), left);
         assert!(!is_complete(directory, attempt));
+        assert!(is_left_behind(directory, attempt).unwrap());
         end(directory).unwrap();
+        assert!(!is_left_behind(directory, attempt).unwrap());
         assert!(has_other_logs(directory).unwrap());
     }
 }

@@ -6,9 +6,11 @@ use std::time::Duration;
 
 use archive::Store;
 use broker_partition::backup::Restoration;
+use broker_partition::tier::Stores;
 use broker_queue::Queues;
 use machine::metadata::image::Image;
 use machine::metadata::restore::job::{Filling, Job, NewTopic, State, Step};
+use machine::metadata::restore::tiers::{self, Stored};
 use model::archive::LogKey;
 use model::{BrokerId, TopicPartition};
 use tokio::task::JoinSet;
@@ -18,16 +20,21 @@ use uuid::Uuid;
 
 use super::copy::{Transfer, check_room};
 use super::report::{self, Reports, Tracked};
+use super::seam::Tiered;
+use super::slab_copy::SlabCopy;
 use super::trouble::{Trouble, pause};
 use super::{Restores, contents, directory};
 use crate::source::partitions;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
+const DEADLINE_POLL_INTERVAL: Duration = Duration::from_secs(5);
 
 #[derive(Clone)]
 pub(super) struct Worker {
     pub(super) restores: Restores,
     pub(super) store: Store,
+    /// The slabs of a restored cluster may still lie in its parent's store.
+    pub(super) stores: Stores,
     pub(super) queues: Queues,
 }
 
@@ -50,7 +57,7 @@ fn work(job: &Job, (this, epoch): (BrokerId, i64)) -> Option<Uuid> {
     }
 }
 
-/// What the controller, in the life `own`, does next with a job.
+/// The next step of a job, for the controller in the life `own`.
 fn next_step(image: &Image, job: &Job, reports: &Reports, own: (BrokerId, i64)) -> Option<Step> {
     let is_alive = |filling: &Filling| {
         let broker = image.brokers.get(&filling.by);
@@ -60,7 +67,9 @@ fn next_step(image: &Image, job: &Job, reports: &Reports, own: (BrokerId, i64)) 
         State::LayingOut(topic) => {
             let lives = report::all_done(reports, topic.id.0, brokers(topic))?;
             let are_active = lives.iter().all(|(id, _)| image.is_active(*id));
-            are_active.then_some(Step::Create { lives })
+            let work = reports.values().filter_map(|of| of.work.get(&topic.id.0));
+            let stored = work.flat_map(|of| of.stored.iter().copied()).collect();
+            are_active.then_some(Step::Create { lives, stored })
         }
         State::Publishing { filling, .. } if !filling.as_ref().is_some_and(is_alive) => {
             image.is_active(own.0).then_some(Step::Fill {
@@ -193,26 +202,88 @@ impl Worker {
             let topic = topic.from;
             LogKey::Partition(TopicPartition { topic, partition })
         });
-        let transfer = Transfer::of(&self.store, &job.source, logs.collect()).await?;
+        let mut transfer = Transfer::of(&self.store, &job.source, logs.collect()).await?;
         let catalog = transfer.catalog();
         let stored = contents::image(&self.store, &catalog).await?;
+        let tiered = match topic.is_tiered {
+            true => Tiered::of(&stored, &catalog),
+            false => Tiered::default(),
+        };
+        let inherited = transfer.leave_in_store(&tiered, &self.stores).await?;
         let timeline = self.store.timeline(job.source.timeline);
         let layout = partitions::layout_as(
             (&own.directory, &own.config),
             (&timeline, catalog, &stored),
             (topic.from, topic.id),
-            transfer.heads(|_| true),
+            (transfer.heads(|_| true), inherited),
         );
         let layout = layout.await?;
         drop(stored);
         let reserve = own.queue_config.disk_free_bytes_min;
         check_room(&self.restores, transfer.bytes(), reserve).await?;
         transfer.run(layout, tracked, stop).await?;
-        tracked.edit(|progress| (progress.is_done, progress.problem) = (true, None));
-        Ok(())
+        let copied = self.offer_slabs((job, topic), &tiered, tracked);
+        stop.run_until_cancelled(copied).await.unwrap_or(Ok(()))
     }
 
-    /// The next start of the broker removes what is left.
+    /// Reports the work as done. With copied slabs it returns only when the metadata may no longer name them.
+    async fn offer_slabs(
+        &self,
+        (job, topic): (&Job, &NewTopic),
+        tiered: &Tiered,
+        tracked: &Tracked,
+    ) -> Result<(), Trouble> {
+        let metadata = &self.restores.0.metadata;
+        let stored = self.copy_slabs((job, topic), tiered, tracked).await?;
+        let first = stored.first().map(|of| of.manifest);
+        tracked.edit(|of| (of.stored, of.is_done, of.problem) = (stored, true, None));
+        let Some(first) = first else {
+            return Ok(());
+        };
+        while tiers::is_in_time(&metadata.image(), &first, metadata.now_ms()) {
+            sleep(DEADLINE_POLL_INTERVAL).await;
+        }
+        Err(Trouble::Passing(
+            "the topic was not created before the deadline of its copied slabs, or the timeline has changed; they are copied again".to_owned(),
+        ))
+    }
+
+    /// Copies the slabs of the partitions whose first replica is on this broker.
+    async fn copy_slabs(
+        &self,
+        (job, topic): (&Job, &NewTopic),
+        tiered: &Tiered,
+        tracked: &Tracked,
+    ) -> Result<Vec<Stored>, Trouble> {
+        let (metadata, this) = (&self.restores.0.metadata, self.restores.this());
+        let is_own = |of: &Stored| {
+            let number = usize::try_from(of.partition.partition).ok();
+            let first = number.and_then(|number| topic.replicas.get(number)?.first());
+            of.partition.topic == topic.from && first == Some(&this)
+        };
+        let own: Vec<Stored> = tiered.all().filter(is_own).collect();
+        if own.is_empty() {
+            return Ok(Vec::new());
+        }
+        let timeline = metadata.image().archive.timeline.clone();
+        let timeline = timeline.filter(|of| !of.has_collided).ok_or_else(|| {
+            Trouble::Passing(
+                "the cluster has no timeline to copy slabs to; see `millrace backup status`"
+                    .to_owned(),
+            )
+        })?;
+        let to = self.store.timeline(timeline.id).slabs(metadata.now_ms());
+        // The topic is created when the slowest broker is done, so every object gets the time for the whole job.
+        to.allow_for(job.bytes);
+        let from = &self.stores;
+        let (copy, mut copied) = (SlabCopy { from, to, tracked }, Vec::new());
+        for old in own {
+            copied.push(copy.partition(old, topic.id).await?);
+        }
+        Ok(copied)
+    }
+
+    /// The next start of the broker removes any remaining log. A sweep removes the copied slabs.
     async fn remove(&self, topic: &NewTopic) {
         let id = topic.id;
         let own = topic.partitions_on(self.restores.this());

@@ -9,7 +9,7 @@ use archive::{At, Selector, Store};
 use machine::metadata::command::Refusal;
 use machine::metadata::image::Image;
 use machine::metadata::owner::{Kind, Owned, Owner};
-use machine::metadata::restore::job::{self, Job, Order, Step};
+use machine::metadata::restore::job::{self, Job, Order, State, Step};
 use machine::metadata::restore::plan::plan;
 use model::TopicId;
 use model::archive::LogKey;
@@ -17,6 +17,7 @@ use tokio::time::timeout;
 use uuid::Uuid;
 
 use super::report::{self, Reports};
+use super::seam::Tiered;
 use super::trouble::{Refused, Trouble};
 use super::{Restores, contents, view};
 
@@ -120,10 +121,15 @@ impl Restores {
         };
         let logs = BTreeSet::from_iter(planned.logs);
         check_uploaded(&logs, &catalog.behind, &catalog.heads)?;
+        let tiered = match &planned.state {
+            State::LayingOut(topic) if topic.is_tiered => Tiered::of(&parent, &catalog),
+            _ => Tiered::default(),
+        };
+        let local_bytes = tiered.local_bytes(&catalog, logs.iter().copied());
         Ok(Job {
             source: contents::source(&catalog, |log| logs.contains(&log)),
             owner: parent.owners.get(&order.object).map(|of| Owner::clone(of)),
-            bytes: catalog.bytes(logs.iter().copied()),
+            bytes: local_bytes.saturating_add(tiered.stored_bytes(logs.iter().copied())),
             left_out: planned.left_out,
             state: planned.state,
             started_ms: 0,

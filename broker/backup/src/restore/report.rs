@@ -1,4 +1,4 @@
-//! What each broker tells the others about its part in restores.
+//! Each broker's report of its part in restores.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use archive::Store;
 use broker_peer::{Encode as _, Json, Mesh, Service};
+use machine::metadata::restore::tiers::Stored;
 use model::BrokerId;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
@@ -31,8 +32,10 @@ pub(super) struct Report {
     pub(super) epoch: i64,
     /// Set while the broker waits for a restore of the cluster with these keys.
     pub(super) keys: Option<String>,
-    /// Why it cannot prepare that restore.
+    /// The reason for which it cannot prepare that restore.
     pub(super) problem: Option<String>,
+    /// The store of keys that this broker ignores, because the cluster had data before them.
+    pub(super) ignored: Option<String>,
     /// By the id of an attempt, of a new topic, or of a filling.
     pub(super) work: BTreeMap<Uuid, Progress>,
 }
@@ -41,7 +44,13 @@ pub(super) struct Report {
 pub(super) struct Progress {
     pub(super) bytes: u64,
     pub(super) messages: u64,
+    /// Copied within the store.
+    pub(super) slab_bytes: u64,
+    /// The partitions whose slabs this broker has copied. Set with `is_done`.
+    pub(super) stored: Vec<Stored>,
     pub(super) is_done: bool,
+    /// The last try has failed. A `problem` alone may be a request that is being repeated.
+    pub(super) has_failed: bool,
     pub(super) problem: Option<String>,
 }
 
@@ -83,8 +92,9 @@ impl Board {
         edit(&mut self.0.lock().report);
     }
 
-    pub(super) fn end_waiting(&self) {
+    pub(super) fn end_waiting(&self, ignored: Option<String>) {
         let mut posted = self.0.lock();
+        posted.report.ignored = ignored;
         (posted.report.keys, posted.report.problem) = (None, None);
         posted.store = None;
     }
@@ -127,6 +137,7 @@ impl Tracked {
         self.edit(|progress| {
             *progress = Progress {
                 problem: Some(problem),
+                has_failed: true,
                 ..Progress::default()
             };
         });

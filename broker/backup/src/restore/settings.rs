@@ -1,6 +1,7 @@
 //! The keys `millrace.restore.*`.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use archive::{At, Location, Selector};
 use broker_config::{Config, Problem};
@@ -11,6 +12,10 @@ const TIME: &str = "millrace.restore.time";
 const BACKUP: &str = "millrace.restore.backup";
 const TIMELINE: &str = "millrace.restore.timeline";
 const BROKERS: &str = "millrace.restore.brokers";
+const ABSENCE: &str = "millrace.restore.absence.ms";
+const OWN_STORE: &str = "millrace.object.store.url";
+
+const ABSENCE_MS: u64 = 300_000;
 
 /// The restore of a cluster that the keys ask for.
 #[derive(Clone, Debug, PartialEq)]
@@ -21,6 +26,10 @@ pub struct Settings {
     pub(super) named: BTreeSet<BrokerId>,
     /// It waits for at least this many.
     pub(super) brokers_min: usize,
+    /// It waits this long for a registered broker that no longer answers.
+    pub(super) patience: Duration,
+    /// Tiered records stay in the store only if the cluster has one of its own.
+    pub(super) has_own_store: bool,
 }
 
 impl Settings {
@@ -79,14 +88,22 @@ impl Settings {
             selector: Selector { timeline, at },
             named: BTreeSet::new(),
             brokers_min: broker_config::Settings(settings).count(BROKERS, 1)?,
+            patience: Duration::from_millis(
+                broker_config::Settings(settings).count(ABSENCE, ABSENCE_MS)?,
+            ),
+            has_own_store: given(OWN_STORE).is_some(),
         }))
+    }
+
+    pub(crate) fn open_store(&self) -> Result<archive::Store, archive::Error> {
+        archive::Store::open(&self.location)
     }
 
     pub(super) fn store(&self) -> String {
         self.location.identity()
     }
 
-    /// What all brokers must agree on. The metadata keep it, so its form must not change.
+    /// All brokers must agree on this text. The metadata keep it, so its form must not change.
     pub(super) fn keys(&self) -> String {
         let at = match &self.selector.at {
             At::Newest => "newest point".to_owned(),
@@ -99,8 +116,12 @@ impl Settings {
             .timeline
             .map(|id| format!(" of timeline {id}"));
         let (store, timeline) = (self.store(), timeline.unwrap_or_default());
+        let own = match self.has_own_store {
+            true => ", with millrace.object.store.url",
+            false => "",
+        };
         format!(
-            "{store}, {at}{timeline}, {} or more brokers",
+            "{store}, {at}{timeline}, {} or more brokers{own}",
             self.brokers_min
         )
     }
@@ -129,6 +150,7 @@ pub(super) mod tests {
             (&[URL, time, ("backup", "friday")], BACKUP),
             (&[URL, ("timeline", "old")], TIMELINE),
             (&[URL, ("brokers", "0")], BROKERS),
+            (&[URL, ("absence.ms", "soon")], ABSENCE),
         ] {
             assert!(read(pairs).unwrap_err().contains(key), "{pairs:?}");
         }

@@ -1,4 +1,4 @@
-//! Why a step of a restore has failed, and why a request is refused.
+//! The failures of a restore's steps, and the refusals of requests.
 
 use std::io;
 use std::time::Duration;
@@ -10,9 +10,6 @@ use super::Restores;
 
 const RETRY_FIRST: Duration = Duration::from_secs(1);
 const RETRY_LONGEST: Duration = Duration::from_secs(30);
-/// A staged attempt keeps its brokers until the keys change.
-pub(super) const BEGIN_AGAIN: &str =
-    "and change millrace.restore.brokers on all brokers, which begins the restore again";
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(super) enum Trouble {
@@ -27,7 +24,7 @@ pub(super) enum Trouble {
     Disk(String),
 }
 
-/// Why a request of the admin API is not carried out.
+/// The refusal of a request of the admin API.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Refused {
     #[error("{0}")]
@@ -73,7 +70,7 @@ impl Trouble {
     pub(super) fn advice(&self) -> String {
         match self {
             Self::Passing(text) => text.clone(),
-            Self::Disk(text) => format!("{text}, or add brokers {BEGIN_AGAIN}"),
+            Self::Disk(text) => format!("{text}, or start further brokers"),
             Self::Damage(text) => format!(
                 "{text}; for another point, set millrace.restore.time and restart the brokers"
             ),

@@ -12,10 +12,11 @@ use machine::metadata::restore::job::{Job, State};
 use model::BrokerId;
 use uuid::Uuid;
 
-use super::director::{absence, disagreement, roll_call};
+use super::attendance::{self, absence, disagreement, loss, roll_call};
 use super::report::{Progress, Reports};
-use super::trouble::BEGIN_AGAIN;
 use super::{Settings, jobs};
+
+const NOT_RESTORED: &str = "clients do not see the data of the backup; to restore them, empty the data directories of all brokers and start all of them with the millrace.restore keys, or else remove the keys";
 
 /// RFC 3339.
 pub(super) fn time(time_ms: i64) -> String {
@@ -46,9 +47,10 @@ pub(super) fn cluster(
         !image.is_restoring() || (has_keys && image.staged_attempt().is_some())
     };
     if let Some(attempt) = image.restore.cluster.as_deref().filter(is_current) {
-        return attempted(attempt, reports);
+        return attempted(attempt, settings, reports);
     }
-    let store = settings.map(Settings::store);
+    let ignored = || reports.values().find_map(|report| report.ignored.clone());
+    let store = settings.map(Settings::store).or_else(ignored);
     let (phase, message) = match &store {
         None if image.is_restoring() => (RestorePhase::Preparing, "preparing a restore".to_owned()),
         None => (
@@ -64,12 +66,18 @@ pub(super) fn cluster(
             format!("the cluster has its own data, so nothing is restored from {store}"),
         ),
     };
-    let waiting = settings.and_then(|settings| roll_call(settings, reports).err());
-    let problem = waiting.or_else(|| preparing_problem(reports));
+    let problem = match phase {
+        RestorePhase::Preparing => {
+            let waiting = settings.and_then(|settings| awaited(image, settings, reports));
+            waiting.or_else(|| preparing_problem(reports))
+        }
+        RestorePhase::Ignored => Some(NOT_RESTORED.to_owned()),
+        _ => (reports.iter().find(|(_, report)| report.keys.is_some())).map(|(id, _)| keyless(*id)),
+    };
     ClusterRestore {
         phase,
         message,
-        problem: problem.filter(|_| phase == RestorePhase::Preparing),
+        problem,
         store,
         point: None,
         bytes_done: 0,
@@ -77,11 +85,25 @@ pub(super) fn cluster(
     }
 }
 
+pub(super) fn keyless(keyed: BrokerId) -> String {
+    format!(
+        "broker {keyed} is set to restore the cluster, and this broker is not; give all brokers the same millrace.restore keys, and restart them"
+    )
+}
+
+/// A registered broker that does not answer is named, if the restore waits only for such brokers.
+fn awaited(image: &Image, settings: &Settings, reports: &Reports) -> Option<String> {
+    let silent = attendance::silent(image.brokers.keys().copied(), reports);
+    roll_call(settings, reports, &[]).err()?;
+    let other = roll_call(settings, reports, &silent).err();
+    other.or_else(|| Some(loss(*silent.first()?, Some(settings))))
+}
+
 fn preparing_problem(reports: &Reports) -> Option<String> {
     reports.values().find_map(|report| report.problem.clone())
 }
 
-fn attempted(attempt: &Attempt, reports: &Reports) -> ClusterRestore {
+fn attempted(attempt: &Attempt, settings: Option<&Settings>, reports: &Reports) -> ClusterRestore {
     let (time, total) = (time(attempt.source.point.time_ms), attempt.bytes);
     let mut shown = ClusterRestore {
         phase: RestorePhase::Finished,
@@ -105,12 +127,10 @@ fn attempted(attempt: &Attempt, reports: &Reports) -> ClusterRestore {
                     Some(disagreement(*id, of.keys.as_deref(), &attempt.keys))
                 }
                 Some(_) => problem_of(reports, *id, attempt.id),
-                None => Some(format!(
-                    "{}, or leave it out if it is no voter {BEGIN_AGAIN}",
-                    absence(*id)
-                )),
+                None => Some(loss(*id, settings)),
             };
-            let problem = attempt.brokers.iter().find_map(problem);
+            let silent = attendance::silent(attempt.brokers.iter().copied(), reports);
+            let problem = silent.iter().chain(&attempt.brokers).find_map(problem);
             shown.phase = RestorePhase::Copying;
             shown.problem = problem.or_else(|| preparing_problem(reports));
             shown.bytes_done = done;
@@ -148,8 +168,9 @@ pub(super) fn job(id: &str, job: &Job, reports: &Reports) -> RestoreJob {
         State::LayingOut(topic) => {
             let (work, factor) = (topic.id.0, topic.replicas.first().map_or(1, Vec::len));
             let bytes: u64 = progress(reports, work).map(|of| of.bytes).sum();
+            let slabs: u64 = progress(reports, work).map(|of| of.slab_bytes).sum();
             let mut brokers = jobs::brokers(topic).into_iter();
-            shown.bytes_done = job.bytes.min(bytes / factor.max(1) as u64);
+            shown.bytes_done = job.bytes.min(slabs + bytes / factor.max(1) as u64);
             shown.problem = brokers.find_map(|id| problem_of(reports, id, work));
         }
         State::Publishing { filling: None, .. } => shown.messages = Some(0),

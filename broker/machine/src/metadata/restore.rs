@@ -1,10 +1,11 @@
-//! What the metadata keep about restores: that of the whole cluster, and the jobs that restore one topic or one queue.
+//! The metadata of restores: that of the whole cluster, and the jobs that restore one topic or one queue.
 //!
 //! Restored objects enter the image only when their logs are on the disks. Every request needs level 10.
 
 pub mod cluster;
 pub mod job;
 pub mod plan;
+pub mod tiers;
 mod transplant;
 
 use std::sync::Arc;
@@ -18,7 +19,7 @@ use super::command::{Refusal, Reply};
 use super::feature::Level;
 use super::image::Image;
 
-pub use transplant::transplant;
+pub use transplant::{keep_places, transplant};
 
 pub const LEVEL: Level = Level(10);
 

@@ -10,7 +10,7 @@ use clap::Subcommand;
 use serde::Serialize;
 
 use super::Target;
-use crate::output::{Format, data, done, section};
+use crate::output::{Format, counted, data, done, note, section};
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
@@ -59,7 +59,46 @@ struct Point {
 #[derive(Serialize)]
 struct Status {
     cluster: ClusterRestore,
+    /// Set for a restored cluster.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    source: Option<SourceUse>,
     jobs: Vec<RestoreJob>,
+}
+
+/// The use that a restored cluster still makes of the store from which it came.
+#[derive(Serialize)]
+struct SourceUse {
+    is_self_contained: bool,
+    inherited_partitions: u64,
+    problem: Option<String>,
+}
+
+impl SourceUse {
+    /// `None` unless the cluster was restored.
+    async fn of(admin: &Admin, cluster: &ClusterRestore) -> Result<Option<Self>> {
+        if !matches!(cluster.phase, RestorePhase::Held | RestorePhase::Finished) {
+            return Ok(None);
+        }
+        let tiering = admin.backup().await?.tiering;
+        let is_self_contained = tiering.inherited_partitions == 0;
+        Ok(Some(Self {
+            is_self_contained,
+            inherited_partitions: tiering.inherited_partitions,
+            problem: tiering.problem.filter(|_| !is_self_contained),
+        }))
+    }
+
+    fn sentence(&self) -> String {
+        if self.is_self_contained {
+            return "the cluster is self-contained, and reads nothing from the source".to_owned();
+        }
+        let problem = self.problem.as_ref().map(|problem| format!("; {problem}"));
+        format!(
+            "the source is still needed for the tiered records of {}; keep its objects and the millrace.restore keys until `millrace restore status` shows the cluster as self-contained{}",
+            counted(self.inherited_partitions, "partition"),
+            problem.unwrap_or_default()
+        )
+    }
 }
 
 pub(crate) async fn run(Args { target, verb }: Args) -> Result<()> {
@@ -76,15 +115,19 @@ pub(crate) async fn run(Args { target, verb }: Args) -> Result<()> {
         }
         Verb::Cancel { id } => job::report(format, &target.admin()?.cancel_restore(&id).await?),
         Verb::Cluster(args) => args.run(format).await,
-        Verb::Finish => {
-            let cluster = target.admin()?.finish_restore().await?;
-            done(
-                format,
-                &cluster,
-                &format!("nothing is held: {}", cluster.message),
-            )
-        }
+        Verb::Finish => finish(&target.admin()?, format).await,
     }
+}
+
+async fn finish(admin: &Admin, format: Format) -> Result<()> {
+    let cluster = admin.finish_restore().await?;
+    let sentence = format!("nothing is held: {}", cluster.message);
+    done(format, &cluster, &sentence)?;
+    let source = SourceUse::of(admin, &cluster).await?;
+    if let Some(source) = source.filter(|of| !of.is_self_contained) {
+        note(&source.sentence());
+    }
+    Ok(())
 }
 
 async fn status(admin: &Admin, format: Format) -> Result<()> {
@@ -93,11 +136,20 @@ async fn status(admin: &Admin, format: Format) -> Result<()> {
         RestorePhase::Preparing | RestorePhase::Copying => Vec::new(),
         _ => admin.restores().await?,
     };
+    let source = SourceUse::of(admin, &cluster).await?;
     if format != Format::Table {
-        return data(format, &Status { cluster, jobs });
+        return data(
+            format,
+            &Status {
+                cluster,
+                source,
+                jobs,
+            },
+        );
     }
-    for line in [&cluster.message].into_iter().chain(&cluster.problem) {
-        done(format, &(), line)?;
+    let lines = [cluster.message].into_iter().chain(cluster.problem);
+    for line in lines.chain(source.map(|of| of.sentence())) {
+        done(format, &(), &line)?;
     }
     section(&job::table(&jobs))
 }

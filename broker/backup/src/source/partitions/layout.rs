@@ -10,10 +10,14 @@ use broker_partition::backup::Restoration;
 use broker_txn::Commits;
 use futures::TryStreamExt;
 use machine::metadata::image::{Image, Topic};
+use machine::replica::producers::Producers;
 use model::archive::LogKey;
 use model::{Offset, TopicId, TopicPartition, batch};
 
 use crate::source::Layout;
+
+/// The producers at the start of each log whose older records stay in the store.
+pub(crate) type Inherited = BTreeMap<LogKey, Producers>;
 
 struct Logs {
     restoration: Restoration,
@@ -29,7 +33,7 @@ struct Log {
     end: i64,
 }
 
-/// How the open transactions of a topic end.
+/// Ends the open transactions of a topic.
 struct Detached {
     /// The topic's name at the point.
     name: Arc<str>,
@@ -42,12 +46,13 @@ pub(crate) fn layout(
     directory: &Path,
     config: &broker_config::Config,
     image: &Image,
-    heads: BTreeMap<LogKey, Head>,
+    (heads, inherited): (BTreeMap<LogKey, Head>, Inherited),
 ) -> io::Result<Box<dyn Layout>> {
     let mut logs = Logs::new(Restoration::of_broker(directory, config)?, None);
     for topic in image.topics.values() {
         logs.begin((config, image), topic, topic.id, &heads)?;
     }
+    logs.inherit(inherited);
     Ok(Box::new(logs))
 }
 
@@ -60,7 +65,7 @@ pub(crate) async fn layout_as(
     (directory, config): (&Path, &broker_config::Config),
     (timeline, catalog, stored): (&Timeline, Arc<Catalog>, &Image),
     (from, to): (TopicId, TopicId),
-    heads: BTreeMap<LogKey, Head>,
+    (heads, inherited): (BTreeMap<LogKey, Head>, Inherited),
 ) -> io::Result<Box<dyn Layout>> {
     let topic = stored.topics.get(&from).cloned();
     let topic = topic.ok_or_else(|| invalid(format!("the point has no topic {from}")))?;
@@ -74,6 +79,7 @@ pub(crate) async fn layout_as(
         let restoration = Restoration::beside_others(&directory, &config)?;
         let mut logs = Logs::new(restoration, Some(detached));
         logs.begin((&config, &stored), &topic, to, &heads)?;
+        logs.inherit(inherited);
         Ok(Box::new(logs))
     };
     tokio::task::spawn_blocking(begin).await?
@@ -142,6 +148,16 @@ impl Logs {
             starts.push((partition, Offset(head.start)));
         }
         self.restoration.begin(settings, &topic.name, starts)
+    }
+
+    fn inherit(&mut self, inherited: Inherited) {
+        for (key, producers) in inherited {
+            if let Some(log) = self.logs.get(&key)
+                && let Some(restoring) = self.restoration.log(log.partition)
+            {
+                restoring.inherit(producers);
+            }
+        }
     }
 }
 

@@ -84,10 +84,10 @@ pub fn parts(image: &Image) -> Vec<Arc<str>> {
 }
 
 impl Image {
-    /// Whether no client and no backup has left a trace in the metadata. Only such a cluster can be restored.
+    /// Whether no client has left a trace in the metadata. Only such a cluster can be restored. It may have taken points.
     pub fn is_blank(&self) -> bool {
         self.topics.is_empty()
-            && self.archive.is_unused()
+            && self.archive.backups.is_empty()
             && (self.restore.is_unused() || self.is_restoring())
             && self.with_content_of(Self::genesis()) == *self
     }
@@ -109,7 +109,11 @@ impl Image {
             Refusal::InvalidArgument(format!("the restored metadata cannot be read: {error}"))
         })?;
         let revision_base = content.restore.revision_base;
+        let archive = content.archive.clone();
+        let jobs = content.restore.jobs.clone();
         let mut image = self.with_content_of(content);
+        image.restore.jobs = jobs;
+        image.archive = archive;
         image.rebalance = Rebalance::default();
         image.restore.revision_base = revision_base;
         image.restore.staged.clear();

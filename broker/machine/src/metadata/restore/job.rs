@@ -14,6 +14,7 @@ use super::super::owner::{Kind, Owned, Owner};
 use super::super::{partition, queues, topic, topology};
 use super::Source;
 use super::cluster::is_among;
+use super::tiers::{self, Stored};
 use crate::value::Table;
 
 pub const ID_BYTES_MAX: usize = 253;
@@ -36,7 +37,7 @@ pub struct Job {
     pub ended_ms: Option<i64>,
 }
 
-/// What a user has asked for.
+/// A user's request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Order {
     /// A topic or a queue.
@@ -73,6 +74,8 @@ pub struct NewTopic {
     pub leader_epoch: Epoch,
     pub configs: Vec<(String, String)>,
     pub due_up_to_ms: Option<i64>,
+    /// The first replica of each partition copies its slabs, and the replicas lay out only the rest.
+    pub is_tiered: bool,
     /// The arguments of the stream that owns the topic.
     pub stream: Option<Table>,
 }
@@ -100,6 +103,8 @@ pub enum Step {
     /// These lives of brokers have laid out their replicas.
     Create {
         lives: Vec<(BrokerId, i64)>,
+        /// The copied slabs of a tiered topic.
+        stored: Vec<Stored>,
     },
     /// Declares an empty queue in the place of `before`.
     Fill {
@@ -162,7 +167,7 @@ impl NewTopic {
     }
 }
 
-/// Refuses what [`Step::Start`] would refuse for a new id.
+/// Makes the checks of [`Step::Start`] for a new id.
 pub fn check(image: &Image, id: &str, job: &Job) -> Result<(), Refusal> {
     let is_allowed = |c: char| c.is_ascii_alphanumeric() || "._-".contains(c);
     if id.is_empty() || id.len() > ID_BYTES_MAX || !id.chars().all(is_allowed) {
@@ -245,7 +250,7 @@ pub(super) fn carry_out(
     if !job.is_running() {
         return Ok(());
     }
-    let state = advance(image, &job, step)?;
+    let state = advance(image, &job, step, now_ms)?;
     let is_done = matches!(state, State::Done { .. });
     if let Some(filling) = job.filling() {
         image.restore.filling.remove(&filling.queue_id);
@@ -270,17 +275,21 @@ pub fn id_is_taken(id: &str) -> Refusal {
 }
 
 /// An object that cannot be made fails the job. A step that is out of date is refused.
-fn advance(image: &mut Image, job: &Job, step: Step) -> Result<State, Refusal> {
+fn advance(image: &mut Image, job: &Job, step: Step, now_ms: i64) -> Result<State, Refusal> {
     let failed = |refusal: Refusal| State::Failed(refusal.to_string());
     match (&job.state, step) {
         (_, Step::Cancel) => Ok(State::Cancelled),
         (_, Step::Fail { reason }) => Ok(State::Failed(reason)),
-        (State::LayingOut(topic), Step::Create { lives }) => {
+        (State::LayingOut(topic), Step::Create { lives, stored }) => {
             let mut replicas = topic.replicas.iter().flatten();
             if !replicas.all(|id| image.is_active(*id) && is_among(image, *id, &lives)) {
                 return Err(Refusal::StaleBrokerEpoch);
             }
-            let created = create_topic(image, job, topic);
+            let is_in_time = |of: &Stored| tiers::is_in_time(image, &of.manifest, now_ms);
+            if !stored.iter().all(is_in_time) {
+                return Err(Refusal::InUse("the slabs must be copied again".to_owned()));
+            }
+            let created = create_topic(image, job, topic).map(|()| tiers::adopt(image, stored));
             Ok(created.map_or_else(failed, |()| State::Done { messages: None }))
         }
         (

@@ -8,11 +8,13 @@ use model::archive::LogKey;
 use model::{Epoch, TopicId, TopicPartition};
 
 use super::super::command::Refusal;
-use super::super::failure;
 use super::super::image::{ConfigResource, Image, Queue, QueueKind, Topic};
 use super::super::owner::Kind;
+use super::super::topology::stream_bounds::TIERING;
 use super::super::topology::{SHOWN_TOPIC, retention};
+use super::super::{failure, tier};
 use super::job::{NewQueue, NewTopic, Order, State};
+use super::tiers;
 use super::transplant::{is_local, replicas};
 use crate::ledger::Terms;
 use crate::placement::zones::{self, Rules};
@@ -73,7 +75,7 @@ pub fn plan(
             queue.name
         )));
     }
-    let (arguments, mut left_out) =
+    let (mut arguments, mut left_out) =
         kept_arguments(queue, Matcher::new(vhost).queue_arguments(queue));
     let log = match queue.kind {
         _ if !queue.durable || queue.exclusive.is_some() => {
@@ -86,6 +88,9 @@ pub fn plan(
             let topic = parent.topics.get(&topic).ok_or_else(missing)?;
             let mut plan = of_topic(parent, live, topic, (id, stream_topic))?;
             if let State::LayingOut(topic) = &mut plan.state {
+                if !topic.is_tiered {
+                    arguments.retain(|name, _| !name.starts_with(TIERING));
+                }
                 topic.stream = Some(arguments);
             }
             left_out.append(&mut plan.left_out);
@@ -130,16 +135,19 @@ fn of_topic(
         ));
     };
     let keeps_rules = rules.check(live, factor).is_ok();
+    let mut timeline = live.archive.timeline.iter();
+    let is_tiered = tiers::is_tiered(parent, topic.id) && timeline.any(|of| !of.has_collided);
     let (mut configs, mut left_out) = (Vec::new(), Vec::new());
     for (key, value) in parent.configs_of(&ConfigResource::Topic(Arc::clone(&topic.name))) {
         let is_retention = RETENTION_KEYS.contains(&key.as_str());
-        if is_local(&key) || (is_retention && value.trim() == "-1") {
+        let is_set_anyway =
+            (is_retention && value.trim() == "-1") || (is_tiered && key == tier::ENABLE);
+        if is_local(&key) || is_set_anyway {
             continue;
         }
         if is_retention
             || key == failure::OWNER
-            || key.starts_with("remote.")
-            || key.starts_with("local.retention.")
+            || (tiers::is_config(&key) && !(is_tiered && tiers::is_local_retention(&key)))
             || (key.starts_with(zones::PREFIX) && !keeps_rules)
         {
             left_out.push(key);
@@ -148,6 +156,7 @@ fn of_topic(
         }
     }
     configs.extend(RETENTION_KEYS.map(|key| (key.to_owned(), "-1".to_owned())));
+    configs.extend(is_tiered.then(|| (tier::ENABLE.to_owned(), "true".to_owned())));
     let epochs = topic.partitions.iter().map(|of| of.leader_epoch.0);
     let new = NewTopic {
         from: topic.id,
@@ -157,6 +166,7 @@ fn of_topic(
         replicas,
         configs,
         due_up_to_ms: topic.due_up_to_ms,
+        is_tiered,
         stream: None,
     };
     let log = |(partition, _)| {

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use imbl::{OrdMap, OrdSet, Vector};
 use model::BrokerId;
 
+use super::super::archive::Archive;
 use super::super::command::Command;
 use super::super::image::{ConfigResource, Image, Partition, Queue, QueueKind, Topic};
 use super::super::owner::Owner;
@@ -27,8 +28,13 @@ pub fn transplant(parent: &Image, own: &Image, brokers: &[BrokerId]) -> Image {
     let mut image = own.with_content_of(parent.clone());
     image.restore = Restore {
         revision_base: parent.revision(),
+        // These records keep a manifest that is applied again from running a second time.
+        jobs: (parent.restore.jobs.clone().into_iter())
+            .filter(|(_, job)| !job.is_running())
+            .collect(),
         ..Restore::default()
     };
+    image.archive = Archive::default();
     image.answered.clear();
     image.cordoned = OrdSet::new();
     image.brokers = OrdMap::new();
@@ -49,6 +55,27 @@ pub fn transplant(parent: &Image, own: &Image, brokers: &[BrokerId]) -> Image {
     recovery::skip_numbers(&mut image);
     image.update_indexes();
     image
+}
+
+/// Gives `absent` brokers a place outside the ISR of each partition that has fewer replicas than in `parent`. They copy
+/// those partitions when they return. Shards grow by themselves.
+pub fn keep_places(image: &mut Image, parent: &Image, absent: &[BrokerId]) {
+    for topic in parent.topics.values() {
+        for (number, before) in (0..).zip(&topic.partitions) {
+            let Ok(placed) = partition::find(image, topic.id, number) else {
+                continue;
+            };
+            let factor = placement::factor_of(parent, topic, before);
+            let lacking = factor.saturating_sub(placed.replicas.len());
+            let added: Vec<BrokerId> = absent.iter().copied().take(lacking).collect();
+            if !added.is_empty() {
+                partition::change(image, topic.id, number, |changed| {
+                    changed.replicas.extend(&added);
+                    changed.emptied.extend(&added);
+                });
+            }
+        }
+    }
 }
 
 /// Whether a config names brokers or addresses of the cluster in which it was set.

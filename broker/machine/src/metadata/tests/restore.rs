@@ -1,4 +1,4 @@
-use model::archive::PointRef;
+use model::archive::{ManifestRef, ObjectName, PointRef};
 
 use super::*;
 use crate::metadata::image::{ConfigResource, Queue, QueueKind};
@@ -6,7 +6,8 @@ use crate::metadata::owner::{Kind, Owned, Owner};
 use crate::metadata::policy::{ApplyTo, Author, Policy};
 use crate::metadata::restore::cluster::{self, Attempt, Phase, Request};
 use crate::metadata::restore::job::{Job, Order, State, Step};
-use crate::metadata::restore::{Source, plan, transplant};
+use crate::metadata::restore::tiers::Stored;
+use crate::metadata::restore::{Source, keep_places, plan, transplant};
 use crate::policy::Matcher;
 use crate::value::{Table, Value};
 
@@ -270,6 +271,10 @@ fn start(live: &mut Cluster, id: &str, kind: Kind, name: &str, new_name: &str) -
     live.apply(Step::Start(job).of(id))
 }
 
+fn create(lives: Vec<(BrokerId, i64)>, stored: Vec<Stored>) -> Command {
+    Step::Create { lives, stored }.of("j")
+}
+
 fn fill(live: &mut Cluster) {
     let step = Step::Fill {
         before: live.image.restore.jobs["j"].filling(),
@@ -294,11 +299,11 @@ fn a_topic_appears_when_its_replicas_are_laid_out_and_keeps_its_old_records() {
     }
     let mut lives = live.image.registrations();
     lives[1].1 += 1;
-    live.refused(Step::Create { lives }.of("j"));
+    live.refused(create(lives, Vec::new()));
     assert!(!live.image.topic_names.contains_key("old"));
 
     let lives = live.image.registrations();
-    live.done(Step::Create { lives }.of("j"));
+    live.done(create(lives, Vec::new()));
     assert_eq!(live.partition(NEW_TOPIC, 5).leader_epoch.0, 1);
     let configs = &live.image.configs[&ConfigResource::Topic("old".into())];
     assert_eq!(&*configs["retention.ms"], "-1");
@@ -311,7 +316,7 @@ fn a_topic_that_a_client_has_made_meanwhile_fails_the_job_and_stays() {
     start(&mut live, "j", Kind::Topic, "orders", "old");
     let theirs = live.create("old", spread(1, 1));
     let lives = live.image.registrations();
-    live.done(Step::Create { lives }.of("j"));
+    live.done(create(lives, Vec::new()));
     assert!(matches!(
         live.image.restore.jobs["j"].state,
         State::Failed(_)
@@ -403,4 +408,61 @@ fn no_argument_and_no_policy_drops_the_messages_of_a_restored_queue() {
     assert!(job(&live, Kind::Queue, "quorum", "older").is_err());
     assert!(job(&live, Kind::Queue, "quorum", "before").is_ok());
     assert!(job(&live, Kind::Queue, "transient", "before").is_err());
+}
+
+#[test]
+fn an_absent_broker_keeps_a_place_only_where_a_partition_would_lack_a_replica() {
+    let parent = parent().image;
+    let (own, absent) = (blank(&["x", "y", "z", "z"]).image, BrokerId(13));
+    for (present, has_place) in [(&[10, 11][..], true), (&[10, 11, 12], false)] {
+        let present: Vec<_> = present.iter().copied().map(BrokerId).collect();
+        let mut image = transplant(&parent, &own, &present);
+        keep_places(&mut image, &parent, &[absent]);
+        for partition in &image.topics[&parent.topic_names["orders"]].partitions {
+            assert_eq!(partition.replicas.len(), 3);
+            assert_eq!(partition.replicas.contains(&absent), has_place);
+            assert!(!partition.isr.contains(&absent));
+        }
+    }
+}
+
+#[test]
+fn a_tiered_topic_is_created_only_with_slabs_of_this_timeline_that_are_in_time() {
+    let (mut live, timeline) = (parent(), Uuid::from_u128(8));
+    live.done(Command::Archive(crate::metadata::archive::Request::Begin {
+        writer: Uuid::nil(),
+        store: "s3://a".to_owned(),
+        fresh: timeline,
+    }));
+    start(&mut live, "j", Kind::Topic, "orders", "old");
+    let partition = model::TopicPartition {
+        topic: NEW_TOPIC,
+        partition: 0,
+    };
+    let lives = live.image.registrations();
+    let with = |timeline, deadline_ms| {
+        let manifest = ManifestRef {
+            object: ObjectName {
+                timeline,
+                deadline_ms,
+                id: Uuid::nil(),
+            },
+            start: 0,
+            end: 9,
+            epoch: 0,
+            bytes: 1,
+            inherited: 0,
+        };
+        let stored = Stored {
+            partition,
+            start: model::Offset(3),
+            manifest,
+        };
+        create(lives.clone(), vec![stored])
+    };
+    live.refused(with(timeline, i64::MIN));
+    live.refused(with(Uuid::nil(), i64::MAX));
+    live.done(with(timeline, i64::MAX));
+    let tier = live.image.archive.tier(partition).unwrap();
+    assert_eq!((tier.start.0, tier.end().0), (3, 9));
 }

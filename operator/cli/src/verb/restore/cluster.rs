@@ -78,6 +78,12 @@ fn describe(contents: &Contents, keys: &BTreeMap<String, String>) -> Result<()> 
         size(contents.bytes)
     );
     done(Format::Table, &(), &sentence)?;
+    if contents.tiered_bytes > 0 {
+        note(&format!(
+            "{} of tiered records stay in the store; a cluster without an object store copies them to each replica too",
+            size(contents.tiered_bytes)
+        ));
+    }
     if point.behind.count > 0 {
         note(&format!(
             "these are as of their last upload: {}",

@@ -1,0 +1,184 @@
+//! Finds the offset at which a restored tiered partition continues on the disks. The records below it stay in the store.
+
+use std::collections::BTreeMap;
+
+use archive::{Catalog, Head, Slab};
+use broker_partition::tier::Stores;
+use broker_partition::tier::footer::Extra;
+use futures::{StreamExt as _, TryStreamExt as _, stream};
+use machine::metadata::image::Image;
+use machine::metadata::restore::tiers::Stored;
+use machine::replica::producers::Producers;
+use model::Offset;
+use model::archive::{LogKey, ManifestRef};
+
+use super::trouble::Trouble;
+
+const MANIFESTS_AHEAD: usize = 16;
+
+/// The tiered partitions of a point whose slabs need no copy on a disk.
+#[derive(Clone, Default)]
+pub(super) struct Tiered(BTreeMap<LogKey, Stored>);
+
+/// The beginning of a local log.
+#[derive(Default)]
+pub(super) struct Seam {
+    pub(super) offset: i64,
+    pub(super) producers: Producers,
+}
+
+impl Tiered {
+    /// `image` says which partitions are tiered. The manifests come from the heads, because only they match the point's logs.
+    pub(super) fn of(image: &Image, catalog: &Catalog) -> Self {
+        let stored = image.archive.tiers.keys().filter_map(|&partition| {
+            let log = LogKey::Partition(partition);
+            let head = catalog.heads.get(&log)?;
+            let stored = Stored {
+                partition,
+                start: Offset(head.start),
+                manifest: manifest(head)?,
+            };
+            Some((log, stored))
+        });
+        Self(stored.collect())
+    }
+
+    pub(super) fn get(&self, log: LogKey) -> Option<Stored> {
+        self.0.get(&log).copied()
+    }
+
+    pub(super) fn all(&self) -> impl Iterator<Item = Stored> {
+        self.0.values().copied()
+    }
+
+    /// About the size of these logs on a disk.
+    pub(super) fn local_bytes(&self, catalog: &Catalog, logs: impl Iterator<Item = LogKey>) -> u64 {
+        let bytes = |log| match self.get(log).zip(catalog.heads.get(&log)) {
+            Some((stored, head)) => tail_bytes(head, &stored.manifest),
+            None => catalog.bytes(std::iter::once(log)),
+        };
+        logs.map(bytes).fold(0, u64::saturating_add)
+    }
+
+    /// The size of the slabs of these logs.
+    pub(super) fn stored_bytes(&self, logs: impl Iterator<Item = LogKey>) -> u64 {
+        let sizes = logs.filter_map(|log| Some(self.get(log)?.manifest.bytes));
+        sizes.fold(0, u64::saturating_add)
+    }
+
+    /// Reads one manifest and one footer for each of these logs that is tiered.
+    pub(super) async fn seams(
+        &self,
+        (store, catalog): (&Stores, &Catalog),
+        logs: impl Iterator<Item = LogKey>,
+    ) -> Result<BTreeMap<LogKey, Seam>, Trouble> {
+        let mut reads = Vec::new();
+        for log in logs {
+            if let Some((stored, head)) = self.get(log).zip(catalog.heads.get(&log)) {
+                let wanted = local_from(head, &stored.manifest);
+                reads.push(seam(store.clone(), stored, wanted));
+            }
+        }
+        let seams = stream::iter(reads).buffer_unordered(MANIFESTS_AHEAD);
+        seams.try_collect().await
+    }
+}
+
+/// The manifest, if it has the log's first record and no record from after the point.
+fn manifest(head: &Head) -> Option<ManifestRef> {
+    let fits = |of: &ManifestRef| (of.start..of.end).contains(&head.start) && of.end <= head.end;
+    head.manifest.filter(|of| fits(of) && !head.has_base)
+}
+
+/// Delayed records wait only in a local log. The head's state names an offset below all of them.
+fn local_from(head: &Head, manifest: &ManifestRef) -> i64 {
+    let hidden = <[u8; 8]>::try_from(&*head.state).map(i64::from_be_bytes);
+    hidden.map_or(manifest.end, |from| from.min(manifest.end))
+}
+
+/// It assumes that all records of a log have about the same size.
+fn tail_bytes(head: &Head, manifest: &ManifestRef) -> u64 {
+    let share = |bytes: u64, from: i64, (start, end): (i64, i64)| {
+        let (part, all) = (end.abs_diff(from.max(start).min(end)), end.abs_diff(start));
+        let share = (u128::from(bytes) * u128::from(part)).checked_div(all.into());
+        u64::try_from(share.unwrap_or(0)).unwrap_or(bytes)
+    };
+    let from = local_from(head, manifest);
+    let of_slabs = share(manifest.bytes, from, (manifest.start, manifest.end));
+    of_slabs.saturating_add(share(head.bytes, manifest.end, (head.from, head.end)))
+}
+
+/// A footer has the producers only at its slab's end. So a local log begins at the end of a slab, or at the log's start.
+///
+/// A transaction may span that offset. It was decided before its slab was written, and the footer lists it if it was aborted.
+/// Its later batches open it in the local log, and its marker is in the point.
+async fn seam(store: Stores, stored: Stored, wanted: i64) -> Result<(LogKey, Seam), Trouble> {
+    let slabs = store.manifest(&stored.manifest).await?.slabs;
+    let is_below = |slab: &&Slab| stored.start.0 < slab.to && slab.to <= wanted;
+    let seam = match slabs.iter().rfind(is_below) {
+        Some(slab) => Seam {
+            offset: slab.to,
+            producers: extra(slab, store.footer(slab).await?.extra)?.producers,
+        },
+        None => Seam {
+            offset: stored.start.0,
+            ..Seam::default()
+        },
+    };
+    Ok((LogKey::Partition(stored.partition), seam))
+}
+
+pub(super) fn extra(slab: &Slab, bytes: bytes::Bytes) -> Result<Extra, Trouble> {
+    Extra::decode(bytes).ok_or_else(|| {
+        Trouble::Damage(format!(
+            "the footer of the object {} has an unknown format; restore it with a newer release",
+            slab.object
+        ))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use bytes::Bytes;
+    use model::archive::ObjectName;
+    use uuid::Uuid;
+
+    use super::*;
+
+    /// Slabs have the offsets below 100, and pieces those from 80 to 119. Each record has 10 bytes.
+    fn head(start: i64, state: &[u8]) -> Head {
+        let object = ObjectName {
+            timeline: Uuid::nil(),
+            deadline_ms: 0,
+            id: Uuid::nil(),
+        };
+        Head {
+            start,
+            end: 120,
+            epoch: 0,
+            state: Bytes::copy_from_slice(state),
+            has_base: false,
+            manifest: Some(ManifestRef {
+                object,
+                start: 0,
+                end: 100,
+                epoch: 0,
+                bytes: 1_000,
+                inherited: 0,
+            }),
+            from: 80,
+            since: None,
+            bytes: 400,
+            wanted: None,
+        }
+    }
+
+    #[test]
+    fn a_disk_gets_the_records_behind_the_slabs_and_the_delayed_ones() {
+        let bytes = |head: Head| manifest(&head).map(|of| tail_bytes(&head, &of));
+        assert_eq!(bytes(head(5, &[])), Some(200));
+        assert_eq!(bytes(head(5, &70_i64.to_be_bytes())), Some(500));
+        assert_eq!(bytes(head(5, &110_i64.to_be_bytes())), Some(200));
+        assert_eq!(bytes(head(100, &[])), None);
+    }
+}
