@@ -38,6 +38,23 @@ pub struct Config {
     pub resources: Resources,
 }
 
+/// The age and the size beyond which a log's oldest segments are deleted. The default has no limit.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Retention {
+    /// As [`Config::retention_ms`].
+    pub ms: Option<i64>,
+    /// As [`Config::retention_bytes`].
+    pub bytes: Option<u64>,
+}
+
+impl Retention {
+    /// Keeps no segment.
+    pub const NOTHING: Self = Self {
+        ms: None,
+        bytes: Some(0),
+    };
+}
+
 /// How the last process left: only what was synced is sure after [`Shutdown::Unclean`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Shutdown {

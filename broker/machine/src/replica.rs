@@ -424,6 +424,11 @@ impl Replica {
         self.producers.observe_marker(header, marker);
     }
 
+    /// As [`Producers::inherit`].
+    pub fn inherit_producers(&mut self, older: Producers, below: Offset) {
+        self.producers.inherit(older, below);
+    }
+
     /// Forgets producers whose last batch is of `before_ms` or earlier.
     pub fn expire_producers(&mut self, before_ms: i64) {
         self.producers.expire(before_ms);

@@ -9,6 +9,7 @@ mod restoration;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, AtomicU64, AtomicUsize, Ordering};
 
+use machine::metadata::tier::Tier;
 use model::{Epoch, Offset, TopicPartition};
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
@@ -30,10 +31,14 @@ pub struct Backup {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Noted {
     pub leader_epoch: Epoch,
+    /// Of the local log.
     pub start: Offset,
     pub end: Offset,
     /// The topic's `cleanup.policy` has `compact`.
     pub is_compacted: bool,
+    pub tier: Option<Tier>,
+    /// The local log has delayed batches.
+    pub has_hidden: bool,
     /// See [`Pins::rewrites`].
     rewrites: u64,
 }
@@ -52,7 +57,7 @@ pub struct Commitment {
 #[derive(Debug)]
 pub(crate) struct Host {
     drivers: Vec<Mailbox>,
-    tuning: Arc<Tuning>,
+    pub(crate) tuning: Arc<Tuning>,
     /// The number of [`Backup`]s.
     backups: AtomicUsize,
 }
@@ -112,7 +117,21 @@ impl Backup {
 
     /// `producer.id.expiration.ms`.
     pub fn producers_expire_ms(&self) -> i64 {
-        self.roster.backup().tuning.producers_expire_ms()
+        self.roster.producers_expire_ms()
+    }
+}
+
+impl Roster {
+    /// The log of a partition that this broker leads. Without a [`Backup`], retention waits for no point.
+    pub fn excerpt(&self, partition: TopicPartition) -> Option<Excerpt> {
+        let replica = self.get(partition)?;
+        let noted = replica.0.as_leader()?;
+        Some(Excerpt::new(replica, noted, self.readers().clone()))
+    }
+
+    /// `producer.id.expiration.ms`.
+    pub fn producers_expire_ms(&self) -> i64 {
+        self.backup().tuning.producers_expire_ms()
     }
 }
 
@@ -142,6 +161,11 @@ impl Pins {
         let stored = Offset(self.stored.load(Ordering::Relaxed));
         let excerpts = self.excerpts.lock();
         excerpts.iter().copied().fold(stored, Offset::min)
+    }
+
+    /// The first offset that an upload is reading.
+    pub(crate) fn first_read(&self) -> Option<Offset> {
+        self.excerpts.lock().iter().copied().min()
     }
 
     /// The log was truncated, so other records will get the offsets from `end` on.
@@ -174,7 +198,9 @@ impl Shared {
             leader_epoch: now.leader_epoch,
             start: self.reader.start_offset(),
             end: self.reader.end_offset(),
-            is_compacted: self.settings.load().topic().compact,
+            is_compacted: self.settings.load().topic().compact && self.tier().is_none(),
+            tier: self.tier(),
+            has_hidden: now.hidden_upto > self.reader.start_offset(),
             rewrites: self.pins.rewrites.load(Ordering::SeqCst),
         })
     }

@@ -21,6 +21,7 @@ mod open;
 mod repair;
 mod scrubbing;
 mod stuck;
+mod tiering;
 mod turned_away;
 
 use std::{
@@ -30,6 +31,7 @@ use std::{
 };
 
 use commitlog::Resources;
+use machine::metadata::tier::Tier;
 use machine::replica::Membership;
 use machine::replica::Refusal;
 use model::{BrokerId, TopicPartition};
@@ -37,6 +39,7 @@ use model::{BrokerId, TopicPartition};
 pub(super) use lost::watch as watch_peers;
 pub(super) use mailbox::{Job, Mailbox};
 pub(super) use stuck::Watchdog;
+pub(super) use tiering::Deletion;
 
 use due::WATERMARKS_AFTER_MS;
 use hosted::Hosted;
@@ -58,6 +61,7 @@ use super::{
     space::Space,
     sync::Syncers,
     threads,
+    tier::{Remote, keeper::Keeper},
     tuning::Tuning,
 };
 
@@ -86,6 +90,8 @@ pub(super) struct Context {
     pub scrubber: Scrubber,
     pub refetch: Refetch,
     pub space: Space,
+    pub remote: Arc<Remote>,
+    pub keeper: Keeper,
     pub metrics: Metrics,
     pub inflaters: Pool,
     pub room: Arc<tokio::sync::Semaphore>,
@@ -114,6 +120,11 @@ struct Driver {
     cut: u64,
     /// The last sweep may have left records for the backup.
     has_kept: bool,
+    /// Of the tiered partitions, whether their logs are open or not.
+    tiers: HashMap<TopicPartition, Tier>,
+    /// The open replicas that are tiered, or whose topic asks for that.
+    tended: BTreeSet<TopicPartition>,
+    tend_at_ms: i64,
 }
 
 /// Whatever ends the driver, nobody waits for it afterwards.
@@ -140,6 +151,9 @@ pub(super) fn start(context: Arc<Context>, mailbox: Mailbox, number: usize) -> s
         opened_all: true,
         cut: 0,
         has_kept: false,
+        tiers: HashMap::new(),
+        tended: BTreeSet::new(),
+        tend_at_ms: i64::MAX,
     };
     threads::spawn(format!("partition-{number}"), move || driver.run())
 }
@@ -181,6 +195,12 @@ impl Driver {
                 membership,
                 settings,
             } => self.assign(partition, &topic, membership, settings, now_ms),
+            Job::Tier { partition, tier } => self.set_tier(partition, tier, now_ms),
+            Job::Inherit {
+                partition,
+                older,
+                below,
+            } => self.with(partition, |hosted| hosted.local.inherit(*older, below)),
             Job::Remove { partition } => self.remove(partition),
             Job::Append {
                 partition,
@@ -327,6 +347,7 @@ impl Driver {
             );
             match opened {
                 Ok(mut hosted) => {
+                    hosted.set_tier(self.tiers.get(&partition).copied());
                     self.offline.remove(&partition);
                     self.context.metrics.failed(partition, false);
                     let early = self.context.roster.opened(hosted.handle());
@@ -344,12 +365,14 @@ impl Driver {
             hosted.lost(unheard, now_ms);
             hosted.assign(membership, settings, now_ms);
         });
+        self.tend(partition, now_ms);
         self.context.roster.changed();
     }
 
     fn remove(&mut self, partition: TopicPartition) {
         self.context.metrics.failed(partition, false);
         self.offline.remove(&partition);
+        self.tiers.remove(&partition);
         if let Some(hosted) = self.take_out(partition) {
             hosted.remove();
         }
@@ -359,6 +382,7 @@ impl Driver {
     fn take_out(&mut self, partition: TopicPartition) -> Option<Hosted> {
         self.context.roster.closed(partition);
         self.touched.remove(&partition);
+        self.tended.remove(&partition);
         let mut hosted = self.hosted.remove(&partition)?;
         hosted.announce_departure();
         if let Some(at) = hosted.deadline_ms.take() {

@@ -7,10 +7,11 @@ use std::sync::{
     atomic::{AtomicBool, AtomicI64, Ordering},
 };
 
-use arc_swap::ArcSwap;
+use arc_swap::{ArcSwap, ArcSwapOption};
 use broker_metadata::Contact;
 use bytes::Bytes;
 use commitlog::{FetchOptions, Fetched, Reader};
+use machine::metadata::tier::Tier;
 use machine::replica::producers::ActiveProducer;
 use machine::replica::transactions::{Open, OpenByProducer};
 use model::{
@@ -25,12 +26,13 @@ use super::{
     append::{Acks, Append, AppendError, Appended, Origin},
     backup::Pins,
     blocking::Pool,
-    driver::{Job, Mailbox},
+    driver::{Deletion, Job, Mailbox},
     inspect::{Inspect, Inspector},
     key_versions::KeyVersions,
     nearby::Nearby,
     read::{self, Read, ReadData, ReadError, TimedOffset},
     settings::Settings,
+    tier::{Found, Remote, keeper::Keeper},
 };
 
 /// Why records could not be deleted.
@@ -68,6 +70,8 @@ pub struct Status {
     pub leader_epoch: Epoch,
     pub partition_epoch: i32,
     pub log_start: Offset,
+    /// The first offset that clients read from this replica's disk. It is above `log_start` only in a tiered partition.
+    pub local_start: Offset,
     pub high_watermark: Offset,
     /// Consumers may read what lies below: the high watermark, or less while records wait for the
     /// topic's delivery delay.
@@ -96,6 +100,8 @@ pub struct Progress {
     pub last_stable_offset: Offset,
     pub log_end: Offset,
     pub log_start: Offset,
+    /// The start that other replicas see.
+    pub local_start: Offset,
     pub leader_epoch: Epoch,
     /// False on a follower.
     pub leading: bool,
@@ -122,6 +128,12 @@ pub(super) struct Shared {
     /// The start that guarded retention would have left at the last sweep.
     pub retention_due: AtomicI64,
     pub pins: Pins,
+    /// The driver stores it before it deletes records by it.
+    pub tier: ArcSwapOption<Tier>,
+    /// See [`Handle::upload_due`].
+    pub upload_due: AtomicI64,
+    pub keeper: Keeper,
+    pub remote: Arc<Remote>,
     /// Held by the append that is being checked and handed over.
     pub turn: tokio::sync::Mutex<()>,
     pub key_versions: parking_lot::Mutex<KeyVersions>,
@@ -157,9 +169,36 @@ pub(super) struct Snapshot {
     pub watermark_settled: bool,
 }
 
+impl Shared {
+    /// Read it after the local start: it then covers all that this replica has deleted by itself.
+    pub(super) fn tier(&self) -> Option<Tier> {
+        self.tier.load().as_deref().copied()
+    }
+
+    /// The start that clients see.
+    pub(super) fn log_start(&self) -> Offset {
+        let local_start = self.reader.start_offset();
+        self.tier().map_or(local_start, |tier| tier.start)
+    }
+}
+
 impl Handle {
     pub fn partition(&self) -> TopicPartition {
         self.0.partition
+    }
+
+    /// `None` unless the partition is tiered.
+    pub fn tier(&self) -> Option<Tier> {
+        self.0.tier()
+    }
+
+    /// On the leader of a tiered partition: the end up to which slabs are due now.
+    ///
+    /// Local retention or a tight disk waits for them, or the store lacks too many bytes or too old ones.
+    pub fn upload_due(&self) -> Option<Offset> {
+        let stored = self.tier()?.end();
+        let due = Offset(self.0.upload_due.load(Ordering::Relaxed));
+        (due > stored).then_some(due)
     }
 
     /// The same replica, not only one of the same partition.
@@ -169,12 +208,14 @@ impl Handle {
 
     pub fn status(&self) -> Status {
         let now = self.0.snapshot.read().clone();
+        let log_start = self.0.log_start();
         Status {
             role: now.role,
             leader: now.leader,
             leader_epoch: now.leader_epoch,
             partition_epoch: now.partition_epoch,
-            log_start: self.0.reader.start_offset(),
+            log_start,
+            local_start: self.0.reader.start_offset().max(log_start),
             high_watermark: now.high_watermark,
             readable_end: now.readable_end,
             last_stable_offset: now.last_stable_offset,
@@ -307,7 +348,7 @@ impl Handle {
     }
 
     /// Reads whole batches. Never waits for appends, but may wait for the disk: see
-    /// [`super::Roster::readers`].
+    /// [`super::Roster::readers`]. Never waits for the object store: see [`ReadError::Loading`].
     ///
     /// # Errors
     /// See [`ReadError`].
@@ -326,18 +367,26 @@ impl Handle {
     ) -> Result<ReadData, ReadError> {
         let now = self.0.snapshot.read().clone();
         let fetch = |limit| fetch(&now, limit);
-        let outcome = read::read(&self.0.reader, &self.0.aborted, &now, &read, fetch);
-        let outcome = self.noting(outcome);
+        let outcome = self.noting(read::read(&self.0, &now, &read, fetch));
+        let outcome = outcome.or_else(|refusal| {
+            let found = self.find_stored(&now, &read, refusal)?;
+            self.read_stored(found, &read)
+        });
         outcome.map_err(|error| self.unless_succeeded(&now, &read, error))
     }
 
-    /// As [`Self::read`] from memory alone; `None` when the disk would be asked.
+    /// As [`Self::read`] from memory alone; `None` when the disk would be asked, or tiered batches would be copied.
     ///
     /// # Errors
     /// See [`ReadError`].
     pub fn read_cached(&self, read: Read) -> Result<Option<ReadData>, ReadError> {
         let now = self.0.snapshot.read().clone();
-        let outcome = read::read_cached(&self.0.reader, &self.0.aborted, &now, &read);
+        let outcome = read::read_cached(&self.0, &now, &read).or_else(|refusal| {
+            match self.find_stored(&now, &read, refusal)? {
+                Found::Nothing(data) => Ok(Some(data)),
+                Found::Loaded(_) => Ok(None),
+            }
+        });
         outcome.map_err(|error| self.unless_succeeded(&now, &read, error))
     }
 
@@ -373,23 +422,23 @@ impl Handle {
         self.0.progress.subscribe()
     }
 
-    /// The first record with a timestamp of `timestamp` (milliseconds since 1970) or later. May wait for
-    /// the disk.
+    /// The first local record with a timestamp of `timestamp` (milliseconds since 1970) or later. May wait for
+    /// the disk. A tiered partition needs [`Self::search_time`].
     ///
     /// # Errors
     /// [`ReadError::Storage`].
     pub fn offset_for_time(&self, timestamp: i64) -> Result<Option<TimedOffset>, ReadError> {
-        self.noting(read::offset_for_time(&self.0.reader, timestamp))
+        self.noting(read::offset_for_time(&self.0, timestamp))
     }
 
-    /// The record with the newest timestamp. May wait for the disk.
+    /// The local record with the newest timestamp. May wait for the disk. A tiered partition needs [`Self::search_newest`].
     ///
     /// # Errors
     /// [`ReadError::Storage`].
     pub fn max_timestamp(&self) -> Result<Option<TimedOffset>, ReadError> {
         let waits_from =
             (self.delivery_delay_ms() > 0).then(|| self.0.snapshot.read().readable_end);
-        self.noting(read::max_timestamp(&self.0.reader, waits_from))
+        self.noting(read::max_timestamp(&self.0, waits_from))
     }
 
     /// Milliseconds from append until consumers can read a record.
@@ -413,7 +462,7 @@ impl Handle {
     /// take over its start. A replica on a full disk does not wait.
     pub fn retention_due(&self) -> Option<Offset> {
         let due = Offset(self.0.retention_due.load(Ordering::Relaxed));
-        (due > self.0.reader.start_offset()).then_some(due)
+        (due > self.0.log_start()).then_some(due)
     }
 
     pub(super) fn is_disk_short(&self) -> bool {
@@ -445,7 +494,7 @@ impl Handle {
     }
 
     /// Deletes records below `before`, at most those that consumers can read. Answers the new start.
-    /// Followers are told at once: see [`Self::deleted_in_sync`].
+    /// Followers are told at once: see [`Self::deleted_in_sync`]. A tiered partition's start moves through the metadata.
     ///
     /// # Errors
     /// See [`DeleteError`].
@@ -456,7 +505,10 @@ impl Handle {
             before,
             answer,
         });
-        answered.await.unwrap_or(Err(DeleteError::Stopping))
+        match answered.await.unwrap_or(Err(DeleteError::Stopping))? {
+            Deletion::Done(start) => Ok(start),
+            Deletion::Tiered(trim) => self.0.keeper.trim(self, trim).await,
+        }
     }
 
     /// Waits until no in-sync follower has a record below `start`: none of them could bring it back as the next
@@ -475,7 +527,9 @@ impl Handle {
             let has_deleted = |id: &BrokerId| {
                 Some(*id) == leader || self.0.nearby.start_of(*id, epoch) >= Some(start)
             };
-            if now.isr.iter().all(has_deleted) {
+            // Every later leader takes a tiered partition's start from the metadata.
+            let is_trimmed = self.tier().is_some_and(|tier| tier.start >= start);
+            if is_trimmed || now.isr.iter().all(has_deleted) {
                 return Ok(());
             }
             changed.await;
@@ -484,6 +538,9 @@ impl Handle {
 
     /// On a leader: the lowest log start among the in-sync replicas; -1 while a follower has not reported its own.
     pub fn low_watermark(&self) -> Offset {
+        if let Some(tier) = self.tier() {
+            return tier.start;
+        }
         let now = self.0.snapshot.read().clone();
         let followers = now.isr.iter().filter(|id| Some(**id) != now.leader);
         followers

@@ -17,7 +17,7 @@ use machine::{
     },
     replica::Membership,
 };
-use model::{BrokerId, TopicPartition, batch::Header};
+use model::{BrokerId, TopicPartition, archive::LogKey, batch::Header};
 use parking_lot::RwLock;
 use tokio::sync::watch;
 
@@ -27,6 +27,7 @@ use super::{
     early::{Early, Refused},
     peers::Throttles,
     settings::Settings,
+    tier::Remote,
     tuning::Tuning,
 };
 
@@ -43,6 +44,7 @@ struct Inner {
     readers: Pool,
     lenders: Pool,
     backup: backup::Host,
+    remote: Arc<Remote>,
 }
 
 impl Default for Roster {
@@ -51,12 +53,17 @@ impl Default for Roster {
         let config = Config::default();
         let readers = Pool::new(config.readers);
         let backup = backup::Host::new(Vec::new(), Arc::new(Tuning::new(&config)));
-        Self::new(readers.clone(), readers, backup)
+        Self::new(readers.clone(), readers, backup, Remote::without_store())
     }
 }
 
 impl Roster {
-    pub(super) fn new(readers: Pool, lenders: Pool, backup: backup::Host) -> Self {
+    pub(super) fn new(
+        readers: Pool,
+        lenders: Pool,
+        backup: backup::Host,
+        remote: Arc<Remote>,
+    ) -> Self {
         Self(Arc::new(Inner {
             replicas: RwLock::default(),
             early: Early::default(),
@@ -64,7 +71,13 @@ impl Roster {
             readers,
             lenders,
             backup,
+            remote,
         }))
+    }
+
+    /// The object stores, and the memory that their readers share.
+    pub fn remote(&self) -> &Arc<Remote> {
+        &self.0.remote
     }
 
     pub(super) fn backup(&self) -> &backup::Host {
@@ -157,6 +170,7 @@ impl Follower {
     /// Tells the drivers what differs between this image and the last.
     pub(super) fn follow(&mut self, image: &Image) {
         let toggled = self.update_guarded(image);
+        self.tiers(image);
         for (_, change) in Changes::between(&self.told, image).topics() {
             self.topic(image, change);
         }
@@ -164,6 +178,34 @@ impl Follower {
         self.throttles.adopt(image, self.this);
         self.throttles.limit_moves(self.move_rate(image));
         self.told = image.clone();
+    }
+
+    /// Tells the replicas whose start or manifest in the store has changed.
+    fn tiers(&self, image: &Image) {
+        let (before, after) = (&self.told.archive, &image.archive);
+        if before.tiers.is_empty() && after.tiers.is_empty() {
+            return;
+        }
+        let starts = Change::both(&before.tiers, &after.tiers).entries();
+        let manifests = Change::both(&before.manifests, &after.manifests).entries();
+        let manifests = manifests.filter_map(|(log, _)| match log {
+            LogKey::Partition(partition) => Some(partition),
+            _ => None,
+        });
+        let changed: BTreeSet<_> = starts.map(|(at, _)| at).chain(manifests).copied().collect();
+        for partition in changed {
+            let tier = after.tier(partition);
+            if tier != before.tier(partition) && self.is_here(image, partition) {
+                self.tell(partition, Job::Tier { partition, tier });
+            }
+        }
+    }
+
+    fn is_here(&self, image: &Image, at: TopicPartition) -> bool {
+        let topic = image.topics.get(&at.topic);
+        let place = topic.zip(usize::try_from(at.partition).ok());
+        let agreed = place.and_then(|(topic, number)| topic.partitions.get(number));
+        agreed.is_some_and(|agreed| agreed.replicas.contains(&self.this))
     }
 
     /// Returns the topics whose retention has become guarded or unguarded.
@@ -194,6 +236,10 @@ impl Follower {
             if let Some((topic, agreed)) = change.after.zip(after.filter(is_here)) {
                 let settings =
                     settings.get_or_insert_with(|| Arc::new(self.settings(image, topic)));
+                let tier = image.archive.tier(partition);
+                if tier.is_some() && !before.as_ref().is_some_and(is_here) {
+                    self.tell(partition, Job::Tier { partition, tier });
+                }
                 self.assign(partition, topic, agreed, settings);
             } else if before.as_ref().is_some_and(is_here) {
                 self.tell(partition, Job::Remove { partition });
@@ -288,6 +334,7 @@ impl Follower {
             } else {
                 resolved.delivery_delay_ms
             },
+            remote_storage_enable: resolved.remote_storage_enable && !topic.internal,
             ..resolved
         };
         let mut settings = Settings::new(resolved, topic.due_up_to_ms);

@@ -1,7 +1,7 @@
 //! A topic's keys in the words of the log and of the replica machine.
 
 use api::config::topic;
-use commitlog::{Policy, Resources};
+use commitlog::{Policy, Resources, Retention};
 use machine::delivery::Delay;
 use machine::metadata::image::Partition;
 use machine::replica::Rules;
@@ -103,6 +103,26 @@ impl Settings {
         match self.adding.contains(&follower) {
             true => Some(Limit::Move),
             false => is_named.then_some(Limit::Configured),
+        }
+    }
+
+    /// Whether a tiered partition writes slabs and applies its local retention.
+    pub(super) fn copies_to_store(&self) -> bool {
+        self.topic.remote_storage_enable && !self.topic.remote_log_copy_disable
+    }
+
+    /// Whether a tiered partition gives up the records that are only in the store.
+    pub(super) fn ends_tiering(&self) -> bool {
+        !self.topic.remote_storage_enable && self.topic.remote_log_delete_on_disable
+    }
+
+    /// The limits for the records on the disk that the store has too.
+    pub(super) fn local_retention(&self) -> Retention {
+        let t = &self.topic;
+        let ms = t.local_retention_ms;
+        Retention {
+            ms: ms.map(|ms| ms.saturating_add(t.delivery_delay_ms)),
+            bytes: t.local_retention_bytes,
         }
     }
 

@@ -9,6 +9,8 @@ mod nearby;
 mod oversized;
 mod replicated;
 mod stuck;
+mod tiering;
+mod tiered_reads;
 mod timed;
 mod transactions;
 
@@ -265,6 +267,7 @@ fn begin(
         left,
         metadata: metadata.clone(),
         mesh: mesh.clone(),
+        stores: tier::Stores::default(),
         telemetry: Telemetry::default(),
     })
     .unwrap()

@@ -35,6 +35,9 @@ impl Local {
         now_ms: i64,
         wall_ms: i64,
     ) -> Result<Option<CompactionTask>, Error> {
+        if self.tier.is_some() {
+            return Ok(None);
+        }
         // A replica that copies the log needs every delayed record that was handed over.
         if self.fault.is_some() || self.hidden_upto() > self.log.start_offset() {
             return Ok(None);

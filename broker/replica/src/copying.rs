@@ -161,6 +161,11 @@ impl Local {
             %start,
             "the leader's log begins later: starting over there"
         );
+        self.start_over(start, now_ms)
+    }
+
+    /// Empties the log. The next record gets the offset `start`.
+    pub(crate) fn start_over(&mut self, start: Offset, now_ms: i64) -> Result<(), Error> {
         producers::forget(&self.directory);
         self.watermarks.cut(self.partition, start);
         self.delivering.cut(start);

@@ -24,6 +24,21 @@ impl Local {
     /// # Errors
     /// See [`NotDeleted`]; nothing is deleted then.
     pub fn delete_records(&mut self, before: Offset) -> Result<Offset, NotDeleted> {
+        let before = self.start_after_deletion(before)?;
+        // The start of a tiered log moves through the metadata.
+        let before = self.tier.map_or(before, |tier| before.min(tier.start));
+        self.log
+            .delete_before(before)
+            .map_err(NotDeleted::Storage)?;
+        self.machine.deleted_before(before);
+        Ok(self.log_start())
+    }
+
+    /// The offset below which a request to delete the records before `before` deletes. Deletes nothing.
+    ///
+    /// # Errors
+    /// See [`NotDeleted`].
+    pub fn start_after_deletion(&self, before: Offset) -> Result<Offset, NotDeleted> {
         if !self.machine.is_leading() {
             return Err(NotDeleted::NotLeader);
         }
@@ -35,16 +50,11 @@ impl Local {
         };
         if before < Offset(0) || before > end {
             return Err(NotDeleted::OutOfRange {
-                start: self.log.start_offset(),
+                start: self.log_start(),
                 end,
             });
         }
         // A record that waits stays, and so does what lies behind it.
-        let before = before.min(self.deletable_end().max(self.log.start_offset()));
-        self.log
-            .delete_before(before)
-            .map_err(NotDeleted::Storage)?;
-        self.machine.deleted_before(before);
-        Ok(self.log.start_offset())
+        Ok(before.min(self.deletable_end().max(self.log.start_offset())))
     }
 }

@@ -162,6 +162,12 @@ impl Local {
     }
 
     fn go_on(&mut self, now_ms: i64) -> Vec<Effect> {
+        if self.machine.is_leading()
+            && let Err(error) = self.adopt_store(now_ms)
+        {
+            self.fault = Some(Fault::of(&error, now_ms));
+            return Vec::new();
+        }
         self.fault = None;
         tracing::info!(partition = %self.partition, "replica is back");
         let ends = self.ends();

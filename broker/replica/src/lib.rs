@@ -28,6 +28,7 @@ mod proposal;
 mod restoring;
 mod serving;
 mod sync;
+mod tiering;
 mod upkeep;
 mod watermark;
 

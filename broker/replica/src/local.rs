@@ -11,6 +11,7 @@ use std::{
 
 use bytes::Bytes;
 use commitlog::{Error, Log, Reader};
+use machine::metadata::tier::Tier;
 use machine::replica::{
     Ack, Admission, Ends, Membership, Position, Refusal, Replica, Rules, Token,
     transactions::Writer,
@@ -116,6 +117,9 @@ pub struct Local {
     pub(crate) watermarks: Arc<Watermarks>,
     /// High watermark as it was noted there.
     pub(crate) watermark_at: Offset,
+    pub(crate) tier: Option<Tier>,
+    /// The producers were counted from this offset on, without a file that has the older ones.
+    pub(crate) counted_from: Option<Offset>,
 }
 
 #[derive(Debug, Default)]
@@ -201,6 +205,12 @@ impl Local {
         // What was admitted under the old role is written before the new one is known.
         let mut effects = self.write(now_ms);
         self.rules = rules;
+        if membership.leader == Some(self.this)
+            && membership.leader_epoch > self.machine.membership().leader_epoch
+            && let Err(error) = self.adopt_store(now_ms)
+        {
+            effects.extend(self.fail(&error, now_ms));
+        }
         extend(&mut effects, self.machine.agree(rules, membership, now_ms));
         self.stay_if_needed(&mut effects, now_ms);
         effects.push(Effect::Follow);

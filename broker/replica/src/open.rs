@@ -101,6 +101,8 @@ impl Opening<'_> {
             aborted,
             fault: None,
             warm_since_ms: None,
+            tier: None,
+            counted_from: counted.from,
         })
     }
 }

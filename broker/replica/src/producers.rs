@@ -41,6 +41,8 @@ pub(crate) struct Counted {
     pub producers: Producers,
     /// Of the log, that had to be read.
     pub bytes: u64,
+    /// The log's start, if it is above 0 and no file had the producers below it.
+    pub from: Option<Offset>,
 }
 
 impl Snapshot {
@@ -155,10 +157,12 @@ pub(crate) fn recount(
             .rewind(end)
             .map_err(Error::io("check the aborted transactions of", directory))
     };
+    let mut counted_from = None;
     let (from, mut producers) = match known.max_by_key(|stored| stored.end) {
         Some(stored) if rewind(stored.end)? >= stored.last_abort => (stored.end, stored.producers),
         _ => {
             rewind(Offset(0))?;
+            counted_from = Some(reader.start_offset()).filter(|start| start.0 > 0);
             (reader.start_offset(), Producers::default())
         }
     };
@@ -185,7 +189,11 @@ pub(crate) fn recount(
         Ok(()) => {}
     }
     aborted.end_rebuild();
-    Ok(Counted { producers, bytes })
+    Ok(Counted {
+        producers,
+        bytes,
+        from: counted_from,
+    })
 }
 
 /// Of a log that begins anew the files say nothing.

@@ -101,6 +101,11 @@ impl Restoring {
         Ok(())
     }
 
+    /// Takes over the producers of the tiered records below the log's start. `older` is from the slab that ends there or later.
+    pub fn inherit(&mut self, older: Producers) {
+        self.local.machine.inherit_producers(older, self.start);
+    }
+
     /// Makes this the log of a new topic, of which no coordinator and no producer knows.
     ///
     /// Each open transaction gets its marker, in the order of the producer ids. The producers are forgotten: one that is

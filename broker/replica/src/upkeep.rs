@@ -47,7 +47,11 @@ impl Local {
             false
         });
         // What nobody could read yet is never too old.
-        let upto = self.deletable_end().min(kept);
+        let upto = match self.tier {
+            // The start of a tiered log moves through the metadata.
+            Some(_) => self.log.start_offset(),
+            None => self.deletable_end().min(kept),
+        };
         match self.log.apply_retention(wall_ms, upto) {
             Ok(start) => {
                 if let Some(start) = start {
@@ -56,15 +60,8 @@ impl Local {
                 if let Err(error) = self.aborted.trim(self.log.start_offset()) {
                     tracing::warn!(partition = %self.partition, %error, "the index of aborted transactions was not trimmed");
                 }
-                let Ends { end, synced, .. } = self.ends();
-                // Where records come all the time, a sync brings it along.
-                if self.uncounted_bytes > 0
-                    && synced == end
-                    && let Some(producers) = self.snapshot()
-                {
-                    producers.store(OWN);
-                    self.uncounted_bytes = 0;
-                }
+                self.store_producers();
+                let end = self.log.end_offset();
                 if rolled || self.swept_at != end {
                     self.holding.store(&self.directory, self.log.start_offset());
                     self.swept_at = end;
@@ -79,8 +76,20 @@ impl Local {
         }
     }
 
+    /// Writes the producers of an idle log down. A sync does that for a busy log.
+    pub(crate) fn store_producers(&mut self) {
+        let Ends { end, synced, .. } = self.ends();
+        if self.uncounted_bytes > 0
+            && synced == end
+            && let Some(producers) = self.snapshot()
+        {
+            producers.store(OWN);
+            self.uncounted_bytes = 0;
+        }
+    }
+
     /// What lies below may be deleted: everybody can read it, and nothing there waits.
-    pub(crate) fn deletable_end(&self) -> Offset {
+    pub fn deletable_end(&self) -> Offset {
         let end = self.readable_end();
         self.holding.oldest().map_or(end, |oldest| oldest.min(end))
     }
@@ -109,7 +118,8 @@ impl Local {
 
     /// The producers as the log has them, to be written down. `None` while more is known of them than the log has.
     pub(crate) fn snapshot(&self) -> Option<Snapshot> {
-        if self.fault.is_some() || !self.staged.is_empty() {
+        // Without a file, the next start also knows that producers are missing.
+        if self.fault.is_some() || !self.staged.is_empty() || self.lacks_producers().is_some() {
             return None;
         }
         Snapshot::of(
@@ -125,6 +135,7 @@ impl Local {
         let watermark = self.machine.high_watermark();
         let counted = producers::recount(&self.directory, &self.reader, &self.aborted, watermark)?;
         self.uncounted_bytes = counted.bytes;
+        self.counted_from = counted.from;
         Ok(counted.producers)
     }
 }

@@ -347,7 +347,9 @@ impl World {
             return;
         }
         consumer.epoch = epoch;
-        let Some(read) = read(node, partition, epoch, consumer.next) else {
+        let tiered = node.leads(partition, epoch).map(|hosted| &hosted.local);
+        let tiered = tiered.and_then(|local| self.store.read(local, consumer.next));
+        let Some(read) = tiered.or_else(|| read(node, partition, epoch, consumer.next)) else {
             return;
         };
         match read {

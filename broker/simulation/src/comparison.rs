@@ -45,13 +45,21 @@ impl World {
             let starts = replicas
                 .iter()
                 .map(|hosted| hosted.local.log().start_offset());
-            let start = starts.max().unwrap_or_default();
-            let logs = replicas.iter().map(|hosted| batches(hosted, start));
-            match logs.collect::<Result<Vec<_>, _>>() {
+            let tier = self.quorum.image().archive.tier(partition);
+            let start = tier.map_or_else(|| starts.max().unwrap_or_default(), |tier| tier.start);
+            let logs = replicas.iter().map(|hosted| {
+                let local = batches(hosted, start.max(hosted.local.log().start_offset()));
+                let local = local.map_err(|error| format!("is unreadable: {error}"))?;
+                match tier {
+                    Some(tier) => self.store.join(tier, &hosted.local, local),
+                    None => Ok(local),
+                }
+            });
+            match logs.collect::<Result<Vec<_>, String>>() {
                 Ok(logs) => self.compare_logs(partition, start, logs),
-                Err(error) => self.ledger.broken(format!(
-                    "[I10] a replica of {partition} is unreadable: {error}"
-                )),
+                Err(how) => self
+                    .ledger
+                    .broken(format!("[I10] a replica of {partition} {how}")),
             }
         }
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use commitlog::{Config, Resources, Shutdown};
 use machine::{
-    metadata::{command::Reply, image::Partition},
+    metadata::{command::Reply, image::Partition, tier::Tier},
     replica::{Ack, Admission, Membership, Rules},
 };
 use model::{BrokerId, Offset, TopicPartition};
@@ -56,8 +56,9 @@ impl World {
                     partition: number,
                 };
                 let told = self.nodes[n].told.get(&partition);
-                if agreed.replicas.contains(&this) && told != Some(&agreed.partition_epoch) {
-                    jobs.push((partition, agreed.partition_epoch, membership(agreed)));
+                let version = (agreed.partition_epoch, image.archive.tier(partition));
+                if agreed.replicas.contains(&this) && told != Some(&version) {
+                    jobs.push((partition, version, membership(agreed)));
                 } else if !agreed.replicas.contains(&this) && told.is_some() {
                     removed.push(partition);
                 }
@@ -74,6 +75,7 @@ impl World {
                 Job::Assign {
                     partition,
                     membership,
+                    tier: version.1,
                 },
             );
         }
@@ -185,8 +187,13 @@ impl World {
             Job::Assign {
                 partition,
                 membership,
+                tier,
             } => {
-                self.assign(n, partition, membership, now_ms);
+                self.assign(n, partition, (membership, tier), now_ms);
+                Some(partition)
+            }
+            Job::Tend { partition } => {
+                self.tend(n, partition, now_ms);
                 Some(partition)
             }
             Job::Remove { partition } => {
@@ -228,6 +235,10 @@ impl World {
                     Admission::Refused(refusal) => hosted.answers.push((attempt, Err(refusal))),
                 }
                 Some(partition)
+            }
+            Job::DeleteRecords { partition, before } if self.plan.tiers => {
+                self.trim(n, partition, before);
+                None
             }
             Job::DeleteRecords { partition, before } => {
                 let hosted = self.nodes[n].hosted.get_mut(&partition)?;
@@ -275,7 +286,11 @@ impl World {
                     self.applied(n, leader, session, partition, true);
                     return None;
                 };
+                let is_reset = matches!(answer, replica::Answer::Reset { .. });
                 let (used, effects) = hosted.local.fetched(epoch, answer, now_ms);
+                if is_reset && hosted.local.log().start_offset() > hosted.local.log_start() {
+                    self.count("tiered records not copied");
+                }
                 self.act(n, partition, effects);
                 self.applied(n, leader, session, partition, used);
                 Some(partition)
@@ -315,7 +330,7 @@ impl World {
         &mut self,
         n: NodeId,
         partition: TopicPartition,
-        membership: Membership,
+        (membership, tier): (Membership, Option<Tier>),
         now_ms: i64,
     ) {
         if !self.nodes[n].hosted.contains_key(&partition)
@@ -325,7 +340,11 @@ impl World {
         }
         let rules = self.rules();
         let hosted = self.nodes[n].hosted.get_mut(&partition).unwrap();
+        if self.mutation != Some(Mutation::LeadBeforeTier) {
+            hosted.local.set_tier(tier);
+        }
         let effects = hosted.local.assign(membership, rules, None, now_ms);
+        hosted.local.set_tier(tier);
         if !self.survives(n) {
             return;
         }
@@ -511,6 +530,7 @@ impl World {
             self.ledger
                 .leads(partition, shown.epoch, (n, life), shown.high_watermark);
         }
+        self.check_local_start(n, partition);
         for (attempt, outcome) in answers {
             // Where the seed's files lie is another place each time.
             let root = self.nodes[n].root.display().to_string();

@@ -6,7 +6,7 @@ use std::{
 };
 
 use machine::{
-    metadata::{command::Reply, submission::Submission},
+    metadata::{archive, command::Reply, submission::Submission, tier::Tier},
     replica::{Ack, Membership, Position, Refusal},
 };
 use model::{BrokerId, Epoch, Offset, TopicPartition, batch::Batch};
@@ -60,6 +60,11 @@ pub(crate) enum Job {
     Assign {
         partition: TopicPartition,
         membership: Membership,
+        tier: Option<Tier>,
+    },
+    /// Local deletion, and the leader's next slab.
+    Tend {
+        partition: TopicPartition,
     },
     Remove {
         partition: TopicPartition,
@@ -121,6 +126,7 @@ pub(crate) enum Asked {
     Drain,
     Proposal(TopicPartition, i32, Proposal),
     Resignation(TopicPartition, i32),
+    Archive(Box<archive::Request>),
 }
 
 #[derive(Debug)]
@@ -166,6 +172,7 @@ pub(crate) enum Event {
     // The administrator, and the timer of the cleaners.
     Reassign,
     Compact,
+    Tend,
     // What goes wrong.
     Fault,
     Resume(NodeId),

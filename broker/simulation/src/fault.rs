@@ -175,7 +175,7 @@ impl World {
     }
 
     /// The broker comes back with another disk, and nothing on it.
-    fn replace_disk(&mut self, n: NodeId) {
+    pub(crate) fn replace_disk(&mut self, n: NodeId) {
         self.count("disk replaced");
         self.note(|| format!("{n} has another disk"));
         let node = &mut self.nodes[n];

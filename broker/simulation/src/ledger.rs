@@ -106,6 +106,13 @@ impl Ledger {
         *known = (*known).max(before);
     }
 
+    /// An unclean election may have lost the records from `from` on.
+    pub(crate) fn forget(&mut self, at: TopicPartition, from: Offset) {
+        for records in [&mut self.acknowledged, &mut self.observed] {
+            records.retain(|(partition, offset), _| *partition != at || *offset < from);
+        }
+    }
+
     pub(crate) fn first_kept(&self, at: TopicPartition) -> Offset {
         self.deleted.get(&at).copied().unwrap_or_default()
     }

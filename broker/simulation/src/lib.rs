@@ -34,6 +34,7 @@ mod plan;
 mod quorum;
 mod reassignment;
 mod session;
+mod tiering;
 mod transactions;
 mod world;
 

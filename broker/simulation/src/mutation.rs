@@ -19,10 +19,14 @@ pub enum Mutation {
     IgnoreEarlyReport,
     /// Compaction takes aborted records for committed ones.
     CompactWithAborted,
+    /// A leader deletes the records of a slab before its manifest is published.
+    DeleteBeforePublication,
+    /// A replica changes its role before it knows the partition's tier.
+    LeadBeforeTier,
 }
 
 impl Mutation {
-    pub const ALL: [Self; 8] = [
+    pub const ALL: [Self; 10] = [
         Self::ReadUndecided,
         Self::SkipVerification,
         Self::TruncateByWatermark,
@@ -31,5 +35,7 @@ impl Mutation {
         Self::SyncNothing,
         Self::IgnoreEarlyReport,
         Self::CompactWithAborted,
+        Self::DeleteBeforePublication,
+        Self::LeadBeforeTier,
     ];
 }

@@ -10,6 +10,7 @@ use std::{
 use commitlog::Shutdown;
 use durable::simulated::Volume;
 use machine::metadata::restarted::LastLife;
+use machine::metadata::tier::Tier;
 use machine::replica::{Refusal, Token};
 use model::{BrokerId, Epoch, Offset, TopicPartition};
 use replica::{Local, Watermarks};
@@ -59,7 +60,7 @@ pub(crate) struct Node {
     pub next_submission: u64,
     pub asked: BTreeMap<u64, Asked>,
     /// Versions that the driver was told.
-    pub told: BTreeMap<TopicPartition, i32>,
+    pub told: BTreeMap<TopicPartition, (i32, Option<Tier>)>,
 
     pub hosted: BTreeMap<TopicPartition, Hosted>,
     pub jobs: VecDeque<Job>,

@@ -42,6 +42,8 @@ pub(crate) struct Plan {
     pub(crate) reassigns: bool,
     /// The topic is compacted, and no record is deleted by offset.
     pub(crate) compacts: bool,
+    /// The topic is tiered. That needs level 10 and no compaction.
+    pub(crate) tiers: bool,
 }
 
 impl Plan {
@@ -75,6 +77,7 @@ impl Plan {
             compares_logs: seed % 2 == 1,
             reassigns: nodes > 3 && seed % 7 < 4,
             compacts: seed % 5 < 2,
+            tiers: seed % 2 == 1 && seed % 5 > 2,
             dice,
         }
     }

@@ -183,6 +183,7 @@ impl World {
                 id,
                 epoch: node.epoch()?,
             },
+            Asked::Archive(request) => Command::Archive((**request).clone()),
             Asked::Proposal(_, _, proposal) => proposal.command(),
             Asked::Resignation(partition, partition_epoch) => Command::ResignReplica {
                 topic: partition.topic,
@@ -282,7 +283,7 @@ impl World {
                     self.later(AGAIN_MS * 1000, Event::Submit(n, life, Asked::Unfence));
                 }
             }
-            Asked::Drain => {}
+            Asked::Drain | Asked::Archive(_) => {}
             Asked::Proposal(partition, partition_epoch, proposal) => {
                 self.proposal_answered(n, partition, partition_epoch, proposal, reply);
             }

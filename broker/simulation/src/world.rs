@@ -24,6 +24,7 @@ use crate::{
     ledger::Ledger,
     node::{Node, Place},
     quorum::Quorum,
+    tiering::Store,
     transactions::Transactor,
 };
 
@@ -46,6 +47,7 @@ pub(crate) struct World {
     pub(crate) client_busy_until: Vec<u64>,
     pub(crate) broken_connections: BTreeSet<Connection>,
     pub(crate) ledger: Ledger,
+    pub(crate) store: Store,
     pub(crate) faults: BTreeMap<&'static str, u64>,
     /// Links that carry nothing, from the first to the second.
     pub(crate) cut: Vec<(NodeId, NodeId)>,
@@ -95,6 +97,7 @@ impl World {
             client_busy_until: Vec::new(),
             broken_connections: BTreeSet::new(),
             ledger: Ledger::default(),
+            store: Store::default(),
             faults: BTreeMap::new(),
             cut: Vec::new(),
             cut_from_quorum: Vec::new(),
@@ -187,6 +190,10 @@ impl World {
         if self.plan.compacts {
             self.later(1_000_000, Event::Compact);
         }
+        if self.plan.tiers {
+            self.begin_timeline();
+            self.later(700_000, Event::Tend);
+        }
     }
 
     /// The partitions that have clients.
@@ -219,6 +226,11 @@ impl World {
                 self.compare();
                 self.compare_transactions();
             }
+            // The transactors would miss the records that an unclean election loses.
+            let may_lose = self.plan.tiers && self.plan.transactions.is_none();
+            if may_lose && self.ledger.violation().is_none() {
+                self.elect_empty_disk();
+            }
         }
         Outcome {
             trace: self.trace.hasher.finish(),
@@ -229,7 +241,7 @@ impl World {
         }
     }
 
-    fn heal(&mut self) {
+    pub(crate) fn heal(&mut self) {
         let deadline = self.now_us + HEAL_MAX_MS * 1000;
         while self.ledger.violation().is_none() && !self.is_whole() {
             if self.now_us >= deadline {
@@ -245,7 +257,7 @@ impl World {
         self.now_us < self.plan.rough_ms * 1000
     }
 
-    fn pass_until(&mut self, until_us: u64) {
+    pub(crate) fn pass_until(&mut self, until_us: u64) {
         while self.ledger.violation().is_none() && self.trace.events < EVENTS_MAX {
             let Some((at, event)) = self.agenda.pop_until(until_us) else {
                 break;
@@ -305,10 +317,11 @@ impl World {
             Event::Produce { to, .. } => self.append(to, event),
             Event::Produced { attempt, outcome } => self.produced(attempt, outcome),
             Event::Producer(index) => self.produce(index),
-            Event::Consumer(index) => self.consume(index),
+            Event::Consumer(index) if index < self.consumers.len() => self.consume(index),
             Event::Transactor(number) => self.transact(number),
             Event::Reassign => self.reassign(),
             Event::Compact => self.schedule_compaction(),
+            Event::Tend => self.schedule_tending(),
             Event::Fault => self.fault(),
             Event::Resume(n) => self.resume(n),
             Event::Restart(n) => self.start(n),

@@ -88,7 +88,15 @@ fn no_seed_breaks_a_promise() {
     assert!(broken.is_empty(), "{}", broken.join("\n"));
     let (events, acknowledged, faults) = totals.into_inner().unwrap();
     println!("{count} seeds: {events} events, {acknowledged} records acknowledged, {faults:?}");
-    for event in ["replica removed", "move cancelled", "compaction"] {
+    for event in [
+        "replica removed",
+        "move cancelled",
+        "compaction",
+        "local deletion",
+        "trim",
+        "tiered records not copied",
+        "empty disk elected",
+    ] {
         assert!(
             count < SEEDS || faults.contains_key(event),
             "no seed had: {event}"

@@ -8,9 +8,17 @@ use std::{
 use model::Offset;
 
 use super::Log;
-use crate::{Error, segment::Segment};
+use crate::{Error, Retention, segment::Segment};
 
 impl Log {
+    /// The limits of the log's config.
+    pub fn retention(&self) -> Retention {
+        Retention {
+            ms: self.config.retention_ms,
+            bytes: self.config.retention_bytes,
+        }
+    }
+
     /// Deletes segments that are too old or too many, oldest first, and only such that end at or below
     /// `upto` (a replica's high watermark). Answers the new start when it moved.
     ///
@@ -20,8 +28,21 @@ impl Log {
     /// # Errors
     /// [`Error::Io`]; what was deleted before stays deleted.
     pub fn apply_retention(&mut self, now_ms: i64, upto: Offset) -> Result<Option<Offset>, Error> {
+        self.retain(self.retention(), now_ms, upto)
+    }
+
+    /// As [`Self::apply_retention`], with other limits than those of the config.
+    ///
+    /// # Errors
+    /// As [`Self::apply_retention`].
+    pub fn retain(
+        &mut self,
+        limits: Retention,
+        now_ms: i64,
+        upto: Offset,
+    ) -> Result<Option<Offset>, Error> {
         self.check_poison()?;
-        let (mut count, end) = self.expired(now_ms, upto)?;
+        let (mut count, end) = self.expired(limits, now_ms, upto)?;
         let has_active = count > 0 && count == self.shared().snapshot().len();
         if has_active && let Err(error) = self.roll_to_delete(end) {
             // On a full disk the closed ones make room for the next try.
@@ -53,12 +74,30 @@ impl Log {
     /// # Errors
     /// [`Error::Io`].
     pub fn start_after_retention(&self, now_ms: i64, upto: Offset) -> Result<Offset, Error> {
-        let (_, end) = self.expired(now_ms, upto)?;
+        self.start_after(self.retention(), now_ms, upto)
+    }
+
+    /// The start that [`Self::retain`] would leave. Deletes nothing.
+    ///
+    /// # Errors
+    /// [`Error::Io`].
+    pub fn start_after(
+        &self,
+        limits: Retention,
+        now_ms: i64,
+        upto: Offset,
+    ) -> Result<Offset, Error> {
+        let (_, end) = self.expired(limits, now_ms, upto)?;
         Ok(end.max(self.start_offset()))
     }
 
     /// The number of segments that retention deletes, and the end of the last one.
-    fn expired(&self, now_ms: i64, upto: Offset) -> Result<(usize, Offset), Error> {
+    fn expired(
+        &self,
+        limits: Retention,
+        now_ms: i64,
+        upto: Offset,
+    ) -> Result<(usize, Offset), Error> {
         let mut expired = (0, self.start_offset());
         let segments = self.shared().snapshot();
         let mut bytes = self.reader.size_bytes();
@@ -71,8 +110,8 @@ impl Log {
                 break;
             }
             bytes -= segment.size();
-            let too_many = self.config.retention_bytes.is_some_and(|max| bytes >= max);
-            if !too_many && !self.is_expired(segment, now_ms)? {
+            let too_many = limits.bytes.is_some_and(|max| bytes >= max);
+            if !too_many && !Self::is_expired(segment, limits, now_ms)? {
                 break;
             }
             expired = (i + 1, end);
@@ -148,8 +187,8 @@ impl Log {
         }
     }
 
-    fn is_expired(&self, segment: &Arc<Segment>, now_ms: i64) -> Result<bool, Error> {
-        let Some(retention_ms) = self.config.retention_ms else {
+    fn is_expired(segment: &Arc<Segment>, limits: Retention, now_ms: i64) -> Result<bool, Error> {
+        let Some(retention_ms) = limits.ms else {
             return Ok(false);
         };
         let newest = match segment.newest()? {

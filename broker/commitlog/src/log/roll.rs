@@ -10,7 +10,7 @@ use siphasher::sip::SipHasher13;
 
 use super::Log;
 use crate::{
-    Error,
+    Error, Retention,
     segment::{Segment, scan},
 };
 
@@ -35,6 +35,28 @@ impl Log {
         }
         self.roll(self.end_offset())?;
         Ok(true)
+    }
+
+    /// Closes the active segment if it alone reaches the size of `limits`, or if its first batch has passed their age.
+    ///
+    /// # Errors
+    /// As [`Self::roll_if_due`].
+    pub fn roll_if_beyond(&mut self, limits: Retention, wall_ms: i64) -> Result<(), Error> {
+        self.check_poison()?;
+        let size = self.active.size();
+        let first_ms = self.active_first_ms.filter(|first| *first >= 0);
+        let is_old = |(first, max): (i64, i64)| wall_ms.saturating_sub(first) > max;
+        let is_beyond = limits.bytes.is_some_and(|max| size >= max)
+            || first_ms.zip(limits.ms).is_some_and(is_old);
+        if size == 0 || !is_beyond {
+            return Ok(());
+        }
+        self.roll(self.end_offset())
+    }
+
+    /// The first offset of the active segment.
+    pub fn active_base(&self) -> Offset {
+        self.active.base
     }
 
     /// Closes the active segment and begins one at `base`.

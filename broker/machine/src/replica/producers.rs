@@ -271,6 +271,25 @@ impl Producers {
             .retain(|id, p| p.last_ms > before_ms || open.contains_key(id));
     }
 
+    /// Adds the producers of `older` that have no batch from `below` on. No open transaction is added.
+    pub fn inherit(&mut self, older: Self, below: Offset) {
+        let mut missing: Vec<_> = older.by_id.into_iter().collect();
+        missing.retain_mut(|(id, older)| {
+            let is_below = older.end() < Some(below);
+            let Some(known) = self.by_id.get_mut(id) else {
+                return is_below;
+            };
+            // Only its marker was counted, and the producer goes on with its sequence.
+            if is_below && known.epoch == older.epoch && known.batches.is_empty() {
+                known.batches = std::mem::take(&mut older.batches);
+            }
+            false
+        });
+        missing.sort_by_key(|(_, producer)| std::cmp::Reverse(producer.newest()));
+        missing.truncate(PRODUCERS_MAX.saturating_sub(self.by_id.len()));
+        self.by_id.extend(missing);
+    }
+
     /// Where the last batch of each producer ends, or its marker if it has no batch in its epoch.
     pub fn last_offsets(&self) -> impl Iterator<Item = (i64, Offset)> + '_ {
         self.by_id

@@ -8,6 +8,7 @@ use model::{BrokerId, Epoch, Offset, TopicPartition, batch::Batch};
 use replica::{Answer, Effect, Local, NotDeleted};
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
+use super::tiering::{Deletion, Uploads};
 use super::{Context, compacting::Compacting, news::News, scrubbing::Scrubbing};
 use crate::{
     append::{Acks, AppendError, Appended, Origin},
@@ -48,6 +49,7 @@ pub(super) struct Hosted {
     pub(super) deadline_ms: Option<i64>,
     /// The latest cut for which the driver has noted this replica.
     pub(super) cut: u64,
+    pub(super) uploads: Uploads,
 }
 
 pub(super) struct Waiter {
@@ -73,7 +75,12 @@ impl Hosted {
         let was_leading = self.local.machine().is_leading();
         // The new membership may have a source for a repair that had none.
         self.look_again();
+        let start = self.local.log().start_offset();
         let effects = self.local.assign(membership, rules, log, now_ms);
+        if self.local.log().start_offset() != start {
+            // A new leader has started over at the store's end.
+            self.shared.pins.truncated(start);
+        }
         self.act(effects);
         if (!self.local.machine().is_leading() || settings.topic().key_version_header.is_none())
             && let Some(mut versions) = self.shared.key_versions.try_lock()
@@ -127,7 +134,7 @@ impl Hosted {
     ) {
         let token = self.next_token;
         self.next_token += 1;
-        let log_start = self.local.log().start_offset();
+        let log_start = self.local.log_start();
         let delta = i64::from(batch.header.last_offset_delta);
         let writer = origin.writer(&batch);
         match self
@@ -224,10 +231,14 @@ impl Hosted {
         self.act(effects);
     }
 
-    pub(super) fn delete_records(&mut self, before: Offset) -> Result<Offset, DeleteError> {
+    pub(super) fn delete_records(&mut self, before: Offset) -> Result<Deletion, DeleteError> {
         let m = self.local.machine().membership();
         let (leader, epoch) = (m.leader, m.leader_epoch);
-        self.local.delete_records(before).map_err(|why| match why {
+        let deletion = match self.is_tiering() {
+            true => self.trim_to(before),
+            false => self.local.delete_records(before).map(Deletion::Done),
+        };
+        deletion.map_err(|why| match why {
             NotDeleted::NotLeader => DeleteError::NotLeader { leader, epoch },
             NotDeleted::OutOfRange { start, end } => DeleteError::OffsetOutOfRange { start, end },
             NotDeleted::Storage(error) => DeleteError::Storage(error.to_string()),
@@ -241,6 +252,9 @@ impl Hosted {
 
     /// Applies retention and expires producers. Guarded retention deletes only below `released`.
     pub(super) fn sweep(&mut self, now_ms: i64, released: Option<Offset>) {
+        if self.is_tiering() {
+            return self.sweep_tiered(now_ms, released);
+        }
         let wall_ms = clock::wall_ms();
         let start = self.shared.reader.start_offset();
         let expired_ms = self.context.producers_since_ms(wall_ms);
@@ -248,10 +262,7 @@ impl Hosted {
             true => start,
             false => self.first_needed(),
         };
-        // A full disk takes no dead letters, and retention may be the only way to free it.
-        let is_guarded =
-            self.shared.settings.load().is_retention_guarded && !self.context.space.is_exhausted();
-        let due = if is_guarded {
+        let due = if self.is_retention_guarded() {
             let kept = released.unwrap_or(start).min(needed);
             self.local.sweep_below(kept, now_ms, wall_ms, expired_ms);
             self.local
@@ -272,6 +283,11 @@ impl Hosted {
             // Who reads nearby must not be sent where the records are gone.
             self.report();
         }
+    }
+
+    /// A full disk takes no dead letters, and retention may be the only way to free it.
+    pub(super) fn is_retention_guarded(&self) -> bool {
+        self.shared.settings.load().is_retention_guarded && !self.context.space.is_exhausted()
     }
 
     /// Tells the leader anew where this follower stands.
@@ -398,7 +414,8 @@ impl Hosted {
             readable_end: snapshot.readable_end,
             last_stable_offset: snapshot.last_stable_offset,
             log_end: log.end_offset(),
-            log_start: log.start_offset(),
+            log_start: self.local.log_start(),
+            local_start: log.start_offset(),
             leader_epoch: snapshot.leader_epoch,
             leading,
         };
@@ -410,7 +427,7 @@ impl Hosted {
         self.shared.progress.send_if_modified(|p| {
             let changed = *p != progress;
             watermark_moved = p.high_watermark != progress.high_watermark;
-            start_moved = p.log_start != progress.log_start;
+            start_moved = p.local_start != progress.local_start;
             *p = progress;
             changed
         });

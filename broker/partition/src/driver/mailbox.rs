@@ -9,12 +9,15 @@ use std::{
     time::{Duration, Instant},
 };
 
+use machine::metadata::tier::Tier;
+use machine::replica::producers::Producers;
 use machine::replica::{Membership, Position, producers::ActiveProducer};
 use model::{BrokerId, Epoch, Offset, TopicPartition, batch::Batch};
 use parking_lot::{Condvar, Mutex};
 use replica::Answer;
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
+use super::Deletion;
 use crate::{
     append::{Acks, AppendError, Appended, Origin},
     handle::{DeleteError, Handle},
@@ -30,6 +33,17 @@ pub(crate) enum Job {
         topic: Arc<str>,
         membership: Membership,
         settings: Arc<Settings>,
+    },
+    /// Comes before the [`Self::Assign`] of the same image.
+    Tier {
+        partition: TopicPartition,
+        tier: Option<Tier>,
+    },
+    /// See [`replica::Local::inherit`].
+    Inherit {
+        partition: TopicPartition,
+        older: Box<Producers>,
+        below: Offset,
     },
     /// The replica is not to be here any more: close it and remove its files.
     Remove { partition: TopicPartition },
@@ -50,7 +64,7 @@ pub(crate) enum Job {
     DeleteRecords {
         partition: TopicPartition,
         before: Offset,
-        answer: oneshot::Sender<Result<Offset, DeleteError>>,
+        answer: oneshot::Sender<Result<Deletion, DeleteError>>,
     },
     /// See [`Handle::release_retention`].
     ReleaseRetention {

@@ -91,6 +91,10 @@ impl Hosted {
             suspected: AtomicBool::new(false),
             retention_due: 0.into(),
             pins: Pins::default(),
+            tier: Default::default(),
+            upload_due: 0.into(),
+            keeper: context.keeper.clone(),
+            remote: context.remote.clone(),
             space: context.space.clone(),
             key_versions: parking_lot::Mutex::default(),
             turn: tokio::sync::Mutex::default(),
@@ -117,6 +121,7 @@ impl Hosted {
             shown_open: Default::default(),
             deadline_ms: None,
             cut: 0,
+            uploads: Default::default(),
         })
     }
 }

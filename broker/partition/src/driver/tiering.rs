@@ -1,0 +1,265 @@
+//! The driver's part of tiering: it deletes what the store has, says which slabs are due, and gives the keeper its errands.
+//!
+//! A tiered replica is *tended* at each change of its tier or role, and once a second. Its local retention closes a segment
+//! and asks for a slab only at a sweep, so a short retention does not make a slab each second.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use commitlog::{Error, Retention};
+use machine::metadata::archive::LEVEL;
+use machine::metadata::tier::Tier;
+use model::{Offset, TopicPartition};
+use replica::NotDeleted;
+
+use super::{Driver, hosted::Hosted};
+use crate::clock;
+use crate::tier::keeper::{Duty, Expiry, Trim};
+
+const TEND_INTERVAL_MS: i64 = 1000;
+/// A slab is due when the store lacks this many bytes, or has lacked some for this long.
+const UNSTORED_BYTES_MAX: u64 = 128 << 20;
+const UNSTORED_MS_MAX: i64 = 3_600_000;
+/// Between sweeps, a tight disk asks for no smaller slab.
+const TIGHT_SLAB_BYTES_MIN: u64 = 1 << 20;
+
+/// The driver's answer to a request to delete records.
+#[derive(Debug)]
+pub(crate) enum Deletion {
+    /// The log starts here now.
+    Done(Offset),
+    /// The metadata have to move the start.
+    Tiered(Trim),
+}
+
+/// The records of one replica that wait for the store.
+#[derive(Debug, Default)]
+pub(super) struct Uploads {
+    /// The first offset that the store lacked and the log's end at the last look, and the bytes between them.
+    unstored: (Offset, Offset, u64),
+    /// The time from which the store has lacked that first offset.
+    since_ms: Option<i64>,
+    /// The end of the segments that local retention wants to delete.
+    expired: Offset,
+}
+
+impl Driver {
+    pub(super) fn set_tier(&mut self, partition: TopicPartition, tier: Option<Tier>, now_ms: i64) {
+        match tier {
+            Some(tier) => self.tiers.insert(partition, tier),
+            None => self.tiers.remove(&partition),
+        };
+        self.with(partition, |hosted| hosted.set_tier(tier));
+        self.tend(partition, now_ms);
+    }
+
+    /// Tends the replica now, and from now on for as long as tiering concerns it.
+    pub(super) fn tend(&mut self, partition: TopicPartition, now_ms: i64) {
+        let is_concerned = |hosted: &&mut Hosted| {
+            hosted.local.tier().is_some() || hosted.settings().topic().remote_storage_enable
+        };
+        let Some(hosted) = self.hosted.get_mut(&partition).filter(is_concerned) else {
+            self.tended.remove(&partition);
+            return;
+        };
+        hosted.note_cut(self.cut);
+        if hosted.tend(now_ms, false) {
+            self.touched.insert(partition);
+        }
+        self.tended.insert(partition);
+        self.tend_at_ms = self.tend_at_ms.min(now_ms + TEND_INTERVAL_MS);
+    }
+
+    pub(super) fn tend_all(&mut self, now_ms: i64) {
+        self.tend_at_ms = i64::MAX;
+        for partition in std::mem::take(&mut self.tended) {
+            self.mailbox.count_step();
+            self.tend(partition, now_ms);
+        }
+    }
+}
+
+impl Hosted {
+    pub(super) fn set_tier(&mut self, tier: Option<Tier>) {
+        if tier.is_some() {
+            self.compacting.stop();
+        }
+        self.shared.tier.store(tier.map(Arc::new));
+        self.local.set_tier(tier);
+    }
+
+    /// Whether the partition is tiered or about to be. Its start then moves only through the metadata.
+    pub(super) fn is_tiering(&self) -> bool {
+        self.local.tier().is_some()
+            || (self.settings().topic().remote_storage_enable
+                && self.context.remote.has_store()
+                && self.context.proposals.metadata.image().level >= LEVEL)
+    }
+
+    pub(super) fn trim_to(&self, before: Offset) -> Result<Deletion, NotDeleted> {
+        let start = self.local.start_after_deletion(before)?;
+        if start <= self.local.log_start() {
+            return Ok(Deletion::Done(self.local.log_start()));
+        }
+        Ok(Deletion::Tiered(Trim {
+            leader_epoch: self.local.machine().membership().leader_epoch,
+            begins_at: (self.local.tier().is_none()).then(|| self.local.log().start_offset()),
+            start,
+        }))
+    }
+
+    /// As [`Self::sweep`], but the keeper applies the total retention.
+    pub(super) fn sweep_tiered(&mut self, now_ms: i64, released: Option<Offset>) {
+        let (start, wall_ms) = (self.local.log().start_offset(), clock::wall_ms());
+        let expired_ms = self.context.producers_since_ms(wall_ms);
+        self.local.sweep_below(start, now_ms, wall_ms, expired_ms);
+        self.tend(now_ms, true);
+        if let Some(tier) = self.local.tier()
+            && self.local.machine().is_leading()
+            && !self.context.is_restore_held()
+            && !self.settings().ends_tiering()
+        {
+            match self.expiry(tier, released, wall_ms) {
+                Ok(expiry) => self.post(Duty::Expire(expiry)),
+                Err(error) => {
+                    tracing::error!(partition = %self.partition, %error, "retention failed");
+                }
+            }
+        }
+        self.publish();
+    }
+
+    /// Returns whether the local start has moved.
+    fn tend(&mut self, now_ms: i64, is_sweep: bool) -> bool {
+        let start = self.local.log().start_offset();
+        // A disk that fails would otherwise be reported each second.
+        if let Err(error) = self.offload(now_ms, is_sweep)
+            && is_sweep
+        {
+            let error = &error as &dyn std::error::Error;
+            tracing::error!(partition = %self.partition, error, "local retention failed");
+        }
+        if let Some((manifest, below)) = self.local.lacks_producers() {
+            self.context.keeper.inherit(self.handle(), manifest, below);
+        }
+        if let Some(duty) = self.pressing_duty() {
+            self.post(duty);
+        }
+        let has_moved = self.local.log().start_offset() != start;
+        if has_moved {
+            self.report();
+        }
+        has_moved
+    }
+
+    fn offload(&mut self, now_ms: i64, is_sweep: bool) -> Result<(), Error> {
+        if self.local.tier().is_none() {
+            return Ok(());
+        }
+        let (settings, wall_ms) = (self.settings(), clock::wall_ms());
+        let has_store = self.context.remote.has_store();
+        let copies = has_store && settings.copies_to_store();
+        let is_tight = self.context.space.is_tight() && has_store && !settings.ends_tiering();
+        let (local, kept) = match (is_tight, copies) {
+            (true, _) => (Retention::NOTHING, None),
+            (false, true) => (settings.local_retention(), self.shared.pins.first_read()),
+            (false, false) => (Retention::default(), None),
+        };
+        let kept = kept.unwrap_or(Offset(i64::MAX));
+        let mut outcome = self.local.offload(local, kept, wall_ms);
+        if is_tight {
+            let removed = self.local.log_mut().remove_retired(i64::MAX);
+            outcome = outcome.and(removed);
+        }
+        let due = match copies {
+            true => self.slabs_due(local, (now_ms, wall_ms), (is_sweep, is_tight))?,
+            false => Offset(0),
+        };
+        self.shared.upload_due.store(due.0, Ordering::Relaxed);
+        outcome
+    }
+
+    /// See [`crate::Handle::upload_due`]. A follower closes its segments by the same rule, but uploads nothing.
+    fn slabs_due(
+        &mut self,
+        local: Retention,
+        (now_ms, wall_ms): (i64, i64),
+        (is_sweep, is_tight): (bool, bool),
+    ) -> Result<Offset, Error> {
+        let bytes = self.unstored_bytes()?;
+        if is_sweep || (is_tight && bytes >= TIGHT_SLAB_BYTES_MIN) {
+            self.uploads.expired = self.local.prepare_offload(local, wall_ms)?;
+        }
+        let machine = self.local.machine();
+        let (from, stable_end) = (self.local.unstored_from(), machine.last_stable_offset());
+        if stable_end <= from {
+            self.uploads.since_ms = None;
+            return Ok(Offset(0));
+        }
+        let waited_ms = now_ms - *self.uploads.since_ms.get_or_insert(now_ms);
+        let due = match bytes >= UNSTORED_BYTES_MAX || waited_ms >= UNSTORED_MS_MAX {
+            true => stable_end,
+            false => stable_end.min(self.uploads.expired),
+        };
+        let is_due = machine.is_leading() && due > from;
+        Ok(if is_due { due } else { Offset(0) })
+    }
+
+    /// Searches no index while the log is idle.
+    fn unstored_bytes(&mut self) -> Result<u64, Error> {
+        let (from, end) = (self.local.unstored_from(), self.local.log().end_offset());
+        let (known_from, known_end, _) = self.uploads.unstored;
+        if from != known_from {
+            self.uploads.since_ms = None;
+        }
+        if (from, end) != (known_from, known_end) {
+            let bytes = self.local.reader().bytes_between(from..end)?;
+            self.uploads.unstored = (from, end, bytes);
+        }
+        Ok(self.uploads.unstored.2)
+    }
+
+    /// The leader's errand that does not wait for a sweep.
+    fn pressing_duty(&self) -> Option<Duty> {
+        let machine = self.local.machine();
+        if !machine.is_leading() {
+            return None;
+        }
+        let start = self.local.log().start_offset();
+        match self.local.tier() {
+            None => (self.is_tiering() && machine.is_watermark_settled())
+                .then(|| Duty::Begin(start..machine.high_watermark())),
+            // The local start becomes the log's, so it must not bring deleted records back.
+            Some(tier) if self.settings().ends_tiering() => {
+                (start >= tier.start && !self.context.is_restore_held()).then_some(Duty::End)
+            }
+            Some(tier) => {
+                (tier.manifest.is_none() && start > tier.start).then_some(Duty::Skip(start))
+            }
+        }
+    }
+
+    fn expiry(
+        &mut self,
+        tier: Tier,
+        released: Option<Offset>,
+        wall_ms: i64,
+    ) -> Result<Expiry, Error> {
+        // The backup needs no record that is in a slab.
+        let needed = self.first_needed().max(tier.end());
+        Ok(Expiry {
+            tier,
+            retention: self.local.log().retention(),
+            wall_ms,
+            deletable_end: self.local.deletable_end().min(needed),
+            unstored_bytes: self.unstored_bytes()?,
+            local_due: self.local.start_after_retention(needed, wall_ms)?,
+            released: (self.is_retention_guarded()).then(|| released.unwrap_or(tier.start)),
+        })
+    }
+
+    fn post(&self, duty: Duty) {
+        let leader_epoch = self.local.machine().membership().leader_epoch;
+        self.context.keeper.post(self.handle(), leader_epoch, duty);
+    }
+}

@@ -1,0 +1,350 @@
+//! Submits the leaders' changes to their tiers, and loads the producers that a replica lacks.
+//!
+//! ```text
+//! driver ── errand ──> decisions, with the manifest ──┐
+//! DeleteRecords ──────────────────────────────────────┴─> orders ──> one command for many partitions
+//! ```
+//! A driver posts an errand again for as long as it is needed, so the keeper retries nothing. An order never waits for the store.
+
+mod decisions;
+
+use std::collections::HashMap;
+use std::ops::Range;
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use broker_metadata as metadata;
+use futures::stream::{FuturesUnordered, StreamExt};
+use machine::metadata::archive::Request;
+use machine::metadata::command::{Command, Reply};
+use machine::metadata::tier::{Change, Step};
+use machine::replica::producers::Producers;
+use model::archive::{LogKey, ManifestRef, ObjectName};
+use model::{BrokerId, Epoch, Offset, TopicPartition};
+use parking_lot::Mutex;
+use tokio::runtime;
+use tokio::sync::{Notify, mpsc, oneshot};
+use tokio::task::JoinHandle;
+
+pub(crate) use self::decisions::Expiry;
+use super::Remote;
+use crate::driver::Job;
+use crate::{DeleteError, Handle};
+
+/// The orders that wait, and those of one command.
+const ORDERS_MAX: usize = 1000;
+/// Errands of one kind that read from the store at once.
+const LOADS_MAX: usize = 16;
+/// The pause after a round in which the store failed.
+const RETRY_INTERVAL: Duration = Duration::from_secs(2);
+
+/// Cheap to clone. Its task starts with the first errand.
+#[derive(Clone)]
+pub(crate) struct Keeper(Arc<Inner>);
+
+struct Inner {
+    this: BrokerId,
+    metadata: metadata::Handle,
+    remote: Arc<Remote>,
+    runtime: runtime::Handle,
+    duties: Board<(Epoch, Duty)>,
+    heirs: Board<(ManifestRef, Offset)>,
+    /// `None` if the keeper was stopped before it started.
+    running: OnceLock<Option<(mpsc::Sender<Order>, JoinHandle<()>)>>,
+}
+
+/// A leader's errand.
+#[derive(Clone, Debug)]
+pub(crate) enum Duty {
+    /// The log has these committed records.
+    Begin(Range<Offset>),
+    Expire(Expiry),
+    /// Neither the store nor the leader has a record below this offset.
+    Skip(Offset),
+    End,
+}
+
+/// A client's deletion of records.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Trim {
+    pub leader_epoch: Epoch,
+    /// The local start, if the metadata have no tier yet.
+    pub begins_at: Option<Offset>,
+    pub start: Offset,
+}
+
+struct Order {
+    changes: Vec<Change>,
+    /// Dropped when the command is answered or given up.
+    _done: Option<oneshot::Sender<()>>,
+}
+
+/// The latest errand of each replica.
+struct Board<T> {
+    errands: Mutex<HashMap<TopicPartition, (Handle, T)>>,
+    posted: Notify,
+}
+
+impl Keeper {
+    /// Must be called inside a runtime.
+    pub(crate) fn new(this: BrokerId, metadata: metadata::Handle, remote: Arc<Remote>) -> Self {
+        Self(Arc::new(Inner {
+            this,
+            metadata,
+            remote,
+            runtime: runtime::Handle::current(),
+            duties: Board::new(),
+            heirs: Board::new(),
+            running: OnceLock::new(),
+        }))
+    }
+
+    pub(crate) fn post(&self, replica: Handle, leader_epoch: Epoch, duty: Duty) {
+        if self.orders().is_some() {
+            self.0.duties.post(replica, (leader_epoch, duty));
+        }
+    }
+
+    /// Sends the replica's driver the producers of the slab that has the record before `below`.
+    pub(crate) fn inherit(&self, replica: Handle, manifest: ManifestRef, below: Offset) {
+        if self.orders().is_some() {
+            self.0.heirs.post(replica, (manifest, below));
+        }
+    }
+
+    /// Returns the new start when the replica shows it.
+    pub(crate) async fn trim(&self, replica: &Handle, trim: Trim) -> Result<Offset, DeleteError> {
+        let (partition, start, epoch) = (replica.partition(), trim.start, trim.leader_epoch);
+        let matching = None;
+        let begin = trim.begins_at.map(|start| Step::Begin { start, matching });
+        let steps = begin.into_iter().chain([Step::Trim { start }]);
+        let (done, answered) = oneshot::channel();
+        let order = Order {
+            changes: steps
+                .map(|step| self.change(partition, epoch, step))
+                .collect(),
+            _done: Some(done),
+        };
+        let orders = self.orders().ok_or(DeleteError::Stopping)?;
+        orders
+            .send(order)
+            .await
+            .map_err(|_| DeleteError::Stopping)?;
+        let _dropped = answered.await;
+        let tier = self.0.metadata.image().archive.tier(partition);
+        if tier.is_some_and(|tier| tier.start >= start) {
+            let mut progress = replica.progress();
+            let shown = progress.wait_for(|now| now.log_start >= start || !now.leading);
+            let shown = shown.await.map_err(|_| DeleteError::Stopping)?.log_start;
+            return Ok(shown.max(start));
+        }
+        // This leader is deposed or does not reach the quorum. Clients retry after this error.
+        let leader = None;
+        Err(DeleteError::NotLeader { leader, epoch })
+    }
+
+    /// Call it after the drivers have stopped. The task and the errands hold the keeper.
+    pub(crate) fn stop(&self) {
+        if let Some((_, task)) = self.0.running.get_or_init(|| None) {
+            task.abort();
+        }
+        self.0.duties.errands.lock().clear();
+        self.0.heirs.errands.lock().clear();
+    }
+
+    fn orders(&self) -> Option<&mpsc::Sender<Order>> {
+        let running = self.0.running.get_or_init(|| {
+            let (orders, ordered) = mpsc::channel(ORDERS_MAX);
+            Some((orders, self.0.runtime.spawn(self.clone().run(ordered))))
+        });
+        running.as_ref().map(|(orders, _)| orders)
+    }
+
+    async fn run(self, ordered: mpsc::Receiver<Order>) {
+        let (duties, heirs) = (&self.0.duties, &self.0.heirs);
+        tokio::join!(
+            self.submit(ordered),
+            duties.serve(|replica, (epoch, duty)| self.carry_out(replica, epoch, duty)),
+            heirs.serve(|replica, (manifest, below)| self.bequeath(replica, manifest, below)),
+        );
+    }
+
+    async fn submit(&self, mut ordered: mpsc::Receiver<Order>) {
+        let mut orders = Vec::new();
+        while ordered.recv_many(&mut orders, ORDERS_MAX).await > 0 {
+            let changes = orders.iter().flat_map(|order| &order.changes);
+            let changes = changes.copied().collect();
+            let command = Command::Archive(Request::Tier { changes });
+            match self.0.metadata.submit(command).await {
+                Ok(Reply::Done) => {}
+                answer => {
+                    tracing::warn!(?answer, "the starts of tiered partitions were not changed")
+                }
+            }
+            orders.clear();
+        }
+    }
+
+    async fn carry_out(
+        &self,
+        replica: Handle,
+        epoch: Epoch,
+        duty: Duty,
+    ) -> Result<(), archive::Error> {
+        let step = match duty {
+            Duty::Begin(committed) => Some(Step::Begin {
+                start: committed.start,
+                matching: match self.matching(&replica, &committed).await {
+                    Err(error) if error.is_damage() => None,
+                    matching => matching?,
+                },
+            }),
+            Duty::Expire(expiry) => self.expire(&replica, expiry).await?,
+            Duty::Skip(start) => Some(Step::Trim { start }),
+            Duty::End => Some(Step::End),
+        };
+        if let Some((step, orders)) = step.zip(self.orders()) {
+            let changes = vec![self.change(replica.partition(), epoch, step)];
+            let _stopped = orders
+                .send(Order {
+                    changes,
+                    _done: None,
+                })
+                .await;
+        }
+        Ok(())
+    }
+
+    /// The backup's manifest, if its slabs can stand in for the local records.
+    async fn matching(
+        &self,
+        replica: &Handle,
+        committed: &Range<Offset>,
+    ) -> Result<Option<ObjectName>, archive::Error> {
+        let log = LogKey::Partition(replica.partition());
+        let published = self.0.metadata.image().archive.manifests.get(&log).copied();
+        let is_of_log = |of: &_| decisions::is_of_log(of, committed, |at| replica.epoch_at(at));
+        let Some(published) = published.filter(is_of_log) else {
+            return Ok(None);
+        };
+        let manifest = self.0.remote.manifest(&published).await?;
+        let mut next = committed.start.0;
+        for slab in &manifest.slabs {
+            if slab.to <= next {
+                continue;
+            }
+            if slab.from > next || !self.0.remote.extra(slab).await?.is_stable {
+                return Ok(None);
+            }
+            next = slab.to;
+        }
+        Ok(Some(published.object))
+    }
+
+    async fn expire(
+        &self,
+        replica: &Handle,
+        expiry: Expiry,
+    ) -> Result<Option<Step>, archive::Error> {
+        let due = match &expiry.tier.manifest {
+            None => expiry.due(&[]),
+            Some(of) if !expiry.may_expire(of) => expiry.tier.start,
+            Some(of) => expiry.due(&self.0.remote.manifest(of).await?.slabs),
+        };
+        let guarded = expiry.released.map_or(expiry.tier.start, |_| due);
+        replica.0.retention_due.store(guarded.0, Ordering::Relaxed);
+        let start = expiry.released.map_or(due, |released| released.min(due));
+        Ok((start > expiry.tier.start).then_some(Step::Trim { start }))
+    }
+
+    async fn bequeath(
+        &self,
+        replica: Handle,
+        manifest: ManifestRef,
+        below: Offset,
+    ) -> Result<(), archive::Error> {
+        let partition = replica.partition();
+        let older = match self.producers_before(&manifest, below).await {
+            Err(error) if error.is_damage() => {
+                tracing::error!(%partition, %error, "the replica does not know the producers of its tiered records; a retried batch of theirs is stored twice");
+                Producers::default()
+            }
+            loaded => loaded?,
+        };
+        replica.0.mailbox.send(Job::Inherit {
+            partition,
+            older: Box::new(older),
+            below,
+        });
+        Ok(())
+    }
+
+    async fn producers_before(
+        &self,
+        manifest: &ManifestRef,
+        below: Offset,
+    ) -> Result<Producers, archive::Error> {
+        let manifest = self.0.remote.manifest(manifest).await?;
+        match manifest.slabs.iter().rfind(|slab| slab.from < below.0) {
+            Some(slab) => Ok(self.0.remote.extra(slab).await?.producers),
+            None => Ok(Producers::default()),
+        }
+    }
+
+    fn change(&self, partition: TopicPartition, leader_epoch: Epoch, step: Step) -> Change {
+        Change {
+            partition,
+            by: self.0.this,
+            leader_epoch,
+            step,
+        }
+    }
+}
+
+impl std::fmt::Debug for Keeper {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Keeper").finish_non_exhaustive()
+    }
+}
+
+impl<T> Board<T> {
+    fn new() -> Self {
+        Self {
+            errands: Mutex::default(),
+            posted: Notify::new(),
+        }
+    }
+
+    fn post(&self, replica: Handle, errand: T) {
+        let partition = replica.partition();
+        self.errands.lock().insert(partition, (replica, errand));
+        self.posted.notify_one();
+    }
+
+    /// Runs the errands in rounds, and reports one failure of each round.
+    async fn serve<F>(&self, run: impl Fn(Handle, T) -> F)
+    where
+        F: Future<Output = Result<(), archive::Error>>,
+    {
+        loop {
+            self.posted.notified().await;
+            let mut waiting = std::mem::take(&mut *self.errands.lock()).into_values();
+            let (mut running, mut failure) = (FuturesUnordered::new(), None);
+            loop {
+                let room = LOADS_MAX - running.len();
+                for (replica, errand) in waiting.by_ref().take(room) {
+                    running.push(run(replica, errand));
+                }
+                match running.next().await {
+                    Some(outcome) => failure = outcome.err().or(failure),
+                    None => break,
+                }
+            }
+            if let Some(error) = failure {
+                tracing::warn!(%error, "the upkeep of a tiered partition waits for the object store");
+                tokio::time::sleep(RETRY_INTERVAL).await;
+            }
+        }
+    }
+}

@@ -1,0 +1,134 @@
+//! A replica of a partition whose older records are in the object store.
+//!
+//! The local log never starts above [`Tier::end`], so the store and the replica together have every record from
+//! [`Tier::start`] on. A leader's log always continues the store's.
+
+#[cfg(test)]
+mod tests;
+
+use commitlog::{Error, Retention};
+use machine::metadata::tier::Tier;
+use machine::replica::producers::Producers;
+use model::Offset;
+use model::archive::ManifestRef;
+
+use crate::Local;
+
+impl Local {
+    /// Must precede the [`Self::assign`] of the same image. Deletes nothing.
+    pub fn set_tier(&mut self, tier: Option<Tier>) {
+        self.tier = tier;
+    }
+
+    pub fn tier(&self) -> Option<Tier> {
+        self.tier
+    }
+
+    /// The start that clients see. Other replicas see the start of the local log.
+    pub fn log_start(&self) -> Offset {
+        self.tier
+            .map_or_else(|| self.log.start_offset(), |tier| tier.start)
+    }
+
+    /// Deletes the records below the tier's start, and then the segments below `kept` that the store has and `local` does not keep.
+    ///
+    /// # Errors
+    /// As [`commitlog::Log::retain`].
+    pub fn offload(&mut self, local: Retention, kept: Offset, wall_ms: i64) -> Result<(), Error> {
+        let Some(tier) = self.tier else {
+            return Ok(());
+        };
+        let start = self.log.start_offset();
+        let deleted = tier.start.min(self.deletable_end()).max(start);
+        let stored = tier.manifest.filter(|of| self.has_last_of(of));
+        let stored = stored.map_or(start, |of| Offset(of.end));
+        let upto = stored.min(self.deletable_end()).min(kept);
+        // Whole segments go first, because that also works on a full disk.
+        let log = &mut self.log;
+        let hidden = log.retain(Retention::NOTHING, wall_ms, deleted);
+        let expired = log.retain(local, wall_ms, upto);
+        let rest = log.delete_before(deleted);
+        if self.log.start_offset() > start {
+            self.machine.deleted_before(self.log.start_offset());
+            self.store_producers();
+        }
+        hidden.and(expired).and(rest)
+    }
+
+    /// Closes the active segment if `local` is due for it. Returns the end of the segments that `local` does not keep.
+    ///
+    /// # Errors
+    /// As [`commitlog::Log::roll_if_beyond`].
+    pub fn prepare_offload(&mut self, local: Retention, wall_ms: i64) -> Result<Offset, Error> {
+        // An outage of the store must not leave a small segment at each call.
+        let stored = self.unstored_from();
+        if self.log.active_base() <= stored && self.fault.is_none() {
+            match self.log.roll_if_beyond(local, wall_ms) {
+                Err(error) if error.is_out_of_space() => {}
+                rolled => rolled?,
+            }
+        }
+        self.log.start_after(local, wall_ms, self.log.end_offset())
+    }
+
+    /// The first local offset that the store lacks.
+    pub fn unstored_from(&self) -> Offset {
+        let start = self.log.start_offset();
+        self.tier.map_or(start, |tier| tier.end().max(start))
+    }
+
+    /// The offset below which this replica has not counted the producers, if the manifest has them.
+    pub fn lacks_producers(&self) -> Option<(ManifestRef, Offset)> {
+        let (tier, below) = self.tier.zip(self.counted_from)?;
+        let manifest = tier.manifest?;
+        (tier.start < below && below <= tier.end()).then_some((manifest, below))
+    }
+
+    /// Takes over the producers of the slab that has the record before `below`. A stale answer is ignored.
+    pub fn inherit(&mut self, older: Producers, below: Offset) {
+        if self.counted_from.take_if(|from| *from == below).is_some() {
+            self.machine.inherit_producers(older, below);
+            self.uncounted_bytes = self.uncounted_bytes.max(1);
+            self.store_producers();
+        }
+    }
+
+    /// Makes the log of a new leader continue the store's. A manifest is never cut, so a log that disagrees with it is emptied.
+    pub(crate) fn adopt_store(&mut self, now_ms: i64) -> Result<(), Error> {
+        let Some(tier) = self.tier else {
+            return Ok(());
+        };
+        if !self.continues(tier) {
+            tracing::warn!(
+                partition = %self.partition,
+                end = %self.log.end_offset(),
+                store_end = %tier.end(),
+                "the new leader's log lacks records that the object store has, and starts over at the store's end"
+            );
+            return self.start_over(tier.end(), now_ms);
+        }
+        // Only committed records reach the store.
+        if self.fault.is_none() && self.machine.high_watermark() < tier.end() {
+            self.machine.copied(self.ends(), tier.end());
+        }
+        Ok(())
+    }
+
+    fn continues(&self, tier: Tier) -> bool {
+        let start = self.log.start_offset();
+        match tier.manifest {
+            None => self.log.end_offset() >= tier.start,
+            Some(manifest) if start.0 < manifest.end => self.has_last_of(&manifest),
+            // Epochs never fall along one history.
+            Some(manifest) => (self.reader.epoch_at(start))
+                .is_none_or(|epoch| i64::from(epoch.0) >= manifest.epoch),
+        }
+    }
+
+    /// Two logs with the same epoch at one offset are equal up to it.
+    fn has_last_of(&self, manifest: &ManifestRef) -> bool {
+        let epoch = self.reader.epoch_at(Offset(manifest.end - 1));
+        self.log.end_offset().0 >= manifest.end
+            && epoch.is_some_and(|epoch| i64::from(epoch.0) == manifest.epoch)
+    }
+}

@@ -1,0 +1,207 @@
+#![allow(clippy::unwrap_used)]
+
+use std::path::Path;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use machine::replica::{Ack, Admission, Membership, Rules};
+use model::archive::ObjectName;
+use model::batch::{Batch, Builder};
+use model::{BrokerId, Epoch, TopicId, TopicPartition};
+use uuid::Uuid;
+
+use super::*;
+use crate::{Answer, Opening, Timing, Watermarks};
+
+const ANYWHERE: Offset = Offset(i64::MAX);
+const RULES: Rules = Rules {
+    in_sync_min: 1,
+    lag_max_ms: 1000,
+    synced_only: false,
+};
+
+fn led_by(leader: i32, epoch: i32) -> Membership {
+    Membership {
+        leader: Some(BrokerId(leader)),
+        leader_epoch: Epoch(epoch),
+        partition_epoch: epoch,
+        replicas: vec![BrokerId(1), BrokerId(2)],
+        in_sync: vec![BrokerId(leader)],
+        ..Membership::default()
+    }
+}
+
+/// Broker 2 follows broker 1 in epoch 3. Each batch gets a segment of its own.
+fn follower(directory: &Path) -> Local {
+    let opening = Opening {
+        this: BrokerId(2),
+        partition: TopicPartition {
+            topic: TopicId::default(),
+            partition: 0,
+        },
+        directory: directory.join("log"),
+        membership: &led_by(1, 3),
+        rules: RULES,
+        log: commitlog::Config {
+            segment_bytes: batch(0).len() as u64,
+            retention_bytes: Some(0),
+            ..commitlog::Config::default()
+        },
+        timing: Timing {
+            sync_ms: 100,
+            sync_bytes: 1 << 20,
+            sync_timeout_ms: 10_000,
+        },
+        watermarks: Arc::new(Watermarks::load(directory)),
+        damaged: false,
+        wall_ms: 0,
+    };
+    let mut local = opening.open().unwrap();
+    local.assign(led_by(1, 3), RULES, None, 0);
+    local
+}
+
+/// The one record of the producer whose id is its offset.
+fn batch(offset: i64) -> Bytes {
+    let builder = Builder::new(Offset(offset)).leader_epoch(Epoch(3));
+    let mut builder = builder.producer(offset, 0, 0);
+    builder.push(7, None, None);
+    builder.build().unwrap()
+}
+
+/// A follower with the offsets below 6.
+fn filled(directory: &Path, high_watermark: i64) -> Local {
+    let mut local = follower(directory);
+    for offset in 0..6 {
+        let answer = Answer::Records {
+            from: Offset(offset),
+            high_watermark: Offset(high_watermark),
+            log_start: Offset(0),
+            batches: vec![batch(offset)],
+        };
+        assert!(local.fetched(Epoch(3), answer, 0).0);
+    }
+    local
+}
+
+fn tier(start: i64, end: i64, epoch: i64) -> Option<Tier> {
+    let manifest = ManifestRef {
+        object: ObjectName {
+            timeline: Uuid::nil(),
+            deadline_ms: 0,
+            id: Uuid::nil(),
+        },
+        start: 0,
+        end,
+        epoch,
+        bytes: 0,
+        inherited: 0,
+    };
+    Some(Tier {
+        start: Offset(start),
+        manifest: Some(manifest).filter(|_| end > start),
+    })
+}
+
+fn range(local: &Local) -> (i64, i64) {
+    (local.log().start_offset().0, local.log().end_offset().0)
+}
+
+#[test]
+fn a_replica_deletes_only_committed_records_that_the_store_has() {
+    for (stored, high_watermark, start) in [
+        (tier(0, 0, 3), 6, 0),
+        (tier(0, 4, 3), 6, 4),
+        (tier(0, 4, 3), 2, 2),
+        (tier(0, 6, 3), 6, 6),
+        (tier(0, 4, 2), 6, 0),
+        (tier(0, 7, 3), 6, 0),
+    ] {
+        let directory = tempfile::tempdir().unwrap();
+        let mut local = filled(directory.path(), high_watermark);
+        local.set_tier(stored);
+        local.sweep(0, 0, 0);
+        local.offload(Retention::NOTHING, ANYWHERE, 0).unwrap();
+        assert_eq!(range(&local), (start, 6), "{stored:?}");
+        assert_eq!(local.log_start(), Offset(0));
+    }
+}
+
+#[test]
+fn records_below_the_start_of_the_tier_go_within_local_retention() {
+    let directory = tempfile::tempdir().unwrap();
+    let mut local = filled(directory.path(), 6);
+    local.set_tier(tier(2, 5, 3));
+    local.offload(Retention::default(), ANYWHERE, 0).unwrap();
+    assert_eq!(range(&local), (2, 6));
+}
+
+#[test]
+fn the_active_segment_is_closed_only_if_the_store_has_all_others() {
+    let directory = tempfile::tempdir().unwrap();
+    let mut local = filled(directory.path(), 6);
+    let retention = Retention {
+        ms: Some(10),
+        bytes: None,
+    };
+    for (stored, wall_ms, active, due) in [(4, 18, 5, 6), (5, 17, 5, 0), (5, 18, 6, 6)] {
+        local.set_tier(tier(0, stored, 3));
+        let found = local.prepare_offload(retention, wall_ms).unwrap();
+        assert_eq!((local.log().active_base().0, found.0), (active, due));
+    }
+}
+
+#[test]
+fn a_new_leader_continues_the_log_of_the_store() {
+    for (stored, kept) in [
+        (tier(0, 4, 3), (0, 6)),
+        (tier(0, 9, 3), (9, 9)),
+        (tier(0, 4, 4), (4, 4)),
+        (tier(8, 0, 3), (8, 8)),
+    ] {
+        let directory = tempfile::tempdir().unwrap();
+        let mut local = filled(directory.path(), 1);
+        local.set_tier(stored);
+        local.assign(led_by(2, 5), RULES, None, 0);
+        assert_eq!(range(&local), kept, "{stored:?}");
+        let next = Batch::parse(&batch(50)).unwrap();
+        let admission = local.admit(next, Ack::Leader, 0, 0, 0);
+        assert!(
+            matches!(admission, Admission::Write { base_offset, .. } if base_offset.0 == kept.1)
+        );
+        local.write(0);
+        // A consumer of the tiered records sees no truncation.
+        let (_, end) = crate::epoch_end(local.reader(), Epoch(5), Epoch(3));
+        assert_eq!(end.0, kept.1);
+    }
+}
+
+#[test]
+fn a_replica_that_started_over_asks_for_its_producers_until_it_has_stored_them() {
+    let directory = tempfile::tempdir().unwrap();
+    let reopen = |local: Local| {
+        if let Some(producers) = local.prepare_close() {
+            producers.put(false);
+        }
+        local.close().unwrap();
+        let mut local = follower(directory.path());
+        local.set_tier(tier(0, 6, 3));
+        local
+    };
+    let mut local = follower(directory.path());
+    local.set_tier(tier(0, 6, 3));
+    let (from, start) = (Offset(0), Offset(4));
+    assert!(local.fetched(Epoch(3), Answer::Reset { from, start }, 0).0);
+    let mut local = reopen(local);
+    assert_eq!(local.lacks_producers().map(|(_, below)| below), Some(start));
+
+    let mut older = Producers::default();
+    for offset in 2..6 {
+        older.observe(&Batch::parse(&batch(offset)).unwrap().header);
+    }
+    local.inherit(older, start);
+    let local = reopen(local);
+    assert_eq!(local.lacks_producers(), None);
+    let known = local.machine().producers().active().map(|known| known.id);
+    assert_eq!(Vec::from_iter(known), [2, 3]);
+}
