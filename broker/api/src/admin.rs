@@ -164,7 +164,7 @@ pub use access::{AccessKind, AccessQuery, AccessReport, AccessRight, AccessVerdi
 pub use acl::{ACL_CHANGES_MAX, AclBinding, AclFilter, AclPattern};
 pub use backup::{
     BackupGap, BackupPoint, BackupState, BackupStatus, NamedBackup, NamedBackupSpec,
-    NamedBackupState,
+    NamedBackupState, TieringStatus,
 };
 pub use browse::{Browse, BrowseFrom, Browsed, Payload};
 pub use changes::{CHANGES_TIMEOUT_MS_MAX, Changes};

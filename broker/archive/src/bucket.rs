@@ -109,7 +109,7 @@ impl Bucket {
         self.noted(store.put_multipart(path).await)
     }
 
-    /// What the object has of the range. `None` if there is no such object.
+    /// The part of the range that the object has. `None` if there is no such object.
     pub(crate) async fn find(
         &self,
         path: &Path,

@@ -4,6 +4,8 @@ use std::fmt::Display;
 use std::io;
 use std::sync::Arc;
 
+use uuid::Uuid;
+
 /// One sentence with the cause and the fix. It never contains a credential.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{text}")]
@@ -14,7 +16,7 @@ pub struct Error {
 }
 
 impl Error {
-    pub(crate) fn new(text: impl Into<Arc<str>>) -> Self {
+    pub fn new(text: impl Into<Arc<str>>) -> Self {
         let text = text.into();
         Self { text, damage: None }
     }
@@ -23,7 +25,8 @@ impl Error {
         Self::of_object(object, "missing")
     }
 
-    pub(crate) fn damaged(object: &dyn Display, how: &str) -> Self {
+    /// `how` says what is wrong with the object.
+    pub fn damaged(object: &dyn Display, how: &str) -> Self {
         Self::of_object(object, &format!("damaged ({how})"))
     }
 
@@ -47,7 +50,20 @@ impl Error {
         self.damage.as_deref().map(|(object, _)| object.as_str())
     }
 
-    /// What is wrong with that object, in a few words.
+    /// The timeline of that object.
+    pub fn timeline(&self) -> Option<Uuid> {
+        Uuid::try_parse(self.object()?.split_once('/')?.0).ok()
+    }
+
+    /// The same damage, with a remark on the object.
+    pub(crate) fn noting(self, remark: &str) -> Self {
+        match self.damage.as_deref() {
+            Some((object, how)) => Self::of_object(object, &format!("{how}, {remark}")),
+            None => self,
+        }
+    }
+
+    /// The state of that object, in a few words.
     pub fn finding(&self) -> &str {
         self.damage
             .as_deref()

@@ -30,13 +30,13 @@ pub struct Position {
     pub end: i64,
     /// The leader epoch or the term of the last position. Equal ends with equal epochs mean equal logs.
     pub epoch: i64,
-    /// What else a restore needs, such as the positions of a queue's unsettled messages. Usually a few bytes.
+    /// Further state that a restore needs, such as the positions of a queue's unsettled messages. Usually a few bytes.
     pub state: Bytes,
     /// The log's manifest is a *base*, which is always written whole. Otherwise slabs are appended to it.
     pub has_base: bool,
 }
 
-/// What a broker has uploaded of a log for one point.
+/// The part of a log that a broker has uploaded for one point.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Covered {
     /// The new pieces cover the log from here to the end. It is the end itself if the broker leaves all to slabs.
@@ -141,7 +141,7 @@ impl Head {
         self.manifest.filter(is_needed)
     }
 
-    /// The end of what needs no piece. Slabs that begin behind the start replace nothing.
+    /// The end of the part that needs no piece. Slabs that begin behind the start replace nothing.
     fn floor(&self) -> i64 {
         let manifest = self.manifest.filter(|of| of.start <= self.start);
         manifest.map_or(self.start, |of| of.end.max(self.start))

@@ -3,12 +3,14 @@
 //! ```text
 //! <timeline>/points/<number>             written last, with create-if-absent
 //! <timeline>/objects/<deadline>-<id>     parcels, slabs and manifests
+//! <timeline>/claims/<number>             only with tiered topics, with create-if-absent
 //! ```
 //!
 //! No object is ever changed, and every byte of one is under a CRC. A missing or damaged object is an [`Error`] that names it.
 #![forbid(unsafe_code)]
 
 mod bucket;
+mod claims;
 mod error;
 mod frame;
 mod head;

@@ -67,12 +67,15 @@ impl Manifest {
     pub(crate) fn reference(&self, object: ObjectName) -> Option<ManifestRef> {
         let (first, last) = (self.slabs.first()?, self.slabs.last()?);
         let sizes = self.slabs.iter().map(|slab| slab.bytes);
+        let is_inherited = |slab: &&Slab| slab.object.timeline != object.timeline;
+        let inherited = self.slabs.iter().filter(is_inherited).count();
         Some(ManifestRef {
             object,
             start: first.from,
             end: last.to,
             epoch: last.epoch,
             bytes: sizes.fold(0, u64::saturating_add),
+            inherited: u32::try_from(inherited).unwrap_or(u32::MAX),
         })
     }
 }

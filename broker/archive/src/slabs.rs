@@ -11,10 +11,12 @@ use crate::{Block, Chunk, Error, Footer, Manifest, Slab, Timeline, frame};
 
 /// A large job may take one second for each megabyte.
 const BYTES_PER_MS: u64 = 1_000;
+const ALLOWANCE_MS_MAX: u64 = 366 * 24 * 3_600_000;
 
 /// The objects of one job.
 pub struct Slabs {
     timeline: Timeline,
+    begun_ms: i64,
     deadlines: Mutex<Deadlines>,
 }
 
@@ -37,8 +39,13 @@ impl Slabs {
         });
         Self {
             timeline,
+            begun_ms: now_ms,
             deadlines,
         }
+    }
+
+    pub fn timeline(&self) -> Uuid {
+        self.timeline.id
     }
 
     pub fn begin(&self) -> SlabWriter {
@@ -51,7 +58,8 @@ impl Slabs {
 
     /// Gives the objects that are begun from now on the time to upload so many bytes.
     pub fn allow_for(&self, bytes: u64) {
-        self.deadlines.lock().next_ms += (bytes / BYTES_PER_MS) as i64;
+        let mut deadlines = self.deadlines.lock();
+        deadlines.next_ms += (bytes / BYTES_PER_MS).min(ALLOWANCE_MS_MAX) as i64;
     }
 
     /// The earliest deadline of the job's objects.
@@ -81,9 +89,22 @@ impl Slabs {
         ObjectName {
             timeline: self.timeline.id,
             deadline_ms,
-            id: Uuid::new_v4(),
+            id: id_at(self.begun_ms),
         }
     }
+}
+
+/// A UUID of version 7, which holds the time.
+fn id_at(time_ms: i64) -> Uuid {
+    let mut random = [0; 10];
+    random.copy_from_slice(&Uuid::new_v4().as_bytes()[6..]);
+    let time_ms = u64::try_from(time_ms).unwrap_or(0);
+    uuid::Builder::from_unix_timestamp_millis(time_ms, &random).into_uuid()
+}
+
+/// The time at which the job of a slab or a manifest began. `None` for other objects.
+pub(crate) fn begun_ms(object: &ObjectName) -> Option<i64> {
+    (object.id.get_version_num() == 7).then(|| (object.id.as_u128() >> 80) as i64)
 }
 
 impl SlabWriter {

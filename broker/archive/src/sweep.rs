@@ -1,8 +1,9 @@
-//! Deletes what no point needs.
+//! Deletes the objects that neither a point nor the metadata need.
 //!
 //! An object is first named before its deadline, and it is never named again once nothing names it. So an object whose
 //! deadline lies before the window's oldest point is needed in the window only if that point names it. A pass therefore
-//! reads the oldest point and the named ones, and not the whole window.
+//! reads the oldest point and the named ones, and not the whole window. A cluster that takes no points needs only the
+//! objects that its metadata name.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::ops::RangeInclusive;
@@ -16,14 +17,17 @@ use uuid::Uuid;
 
 use crate::read::ahead;
 use crate::replay::Tally;
+use crate::slabs::begun_ms;
 use crate::store::path_of;
 use crate::{Error, Timeline};
 
 /// Further garbage waits for a later pass.
 const CANDIDATES_MAX: usize = 200_000;
 const MANIFESTS_AHEAD: usize = 8;
+/// The clock of a broker that writes slabs may be so far ahead of the controller's.
+const SKEW_MS_MAX: i64 = 300_000;
 
-/// What the passes over one timeline remember.
+/// The state that the passes over one timeline share.
 pub struct Sweeper {
     grace: Duration,
     timeline: Option<Uuid>,
@@ -55,6 +59,13 @@ impl Sweeper {
             candidates: BTreeMap::new(),
             named: Default::default(),
             slabs: HashMap::new(),
+        }
+    }
+
+    fn turn_to(&mut self, timeline: Uuid) {
+        if self.timeline != Some(timeline) {
+            *self = Self::new(self.grace);
+            self.timeline = Some(timeline);
         }
     }
 
@@ -95,10 +106,7 @@ impl Timeline {
         published: &[ManifestRef],
         now_ms: i64,
     ) -> Result<u64, Error> {
-        if sweeper.timeline != Some(self.id) {
-            *sweeper = Sweeper::new(sweeper.grace);
-            sweeper.timeline = Some(self.id);
-        }
+        sweeper.turn_to(self.id);
         let Some(oldest) = window.oldest else {
             sweeper.candidates.clear();
             return Ok(0);
@@ -119,12 +127,58 @@ impl Timeline {
         let mut needs = Needs::default();
         let mut manifests = self.note_point(oldest.number, &mut needs).await?;
         manifests.extend(published);
+        let is_old = |item| match item {
+            Garbage::Object(object) => object.deadline_ms < oldest.time_ms,
+            Garbage::Point(number) => number < oldest.number,
+        };
+        self.delete_unneeded(sweeper, (needs, manifests), is_old, now_ms)
+            .await
+    }
+
+    /// One pass for a cluster that takes no points. `published` must be from metadata that are newer than `now_ms`.
+    ///
+    /// `last` is the last point of a backup that was switched off. All points stay, and every object that they may name.
+    pub async fn sweep_without_points(
+        &self,
+        sweeper: &mut Sweeper,
+        last: Option<PointRef>,
+        published: &[ManifestRef],
+        now_ms: i64,
+    ) -> Result<u64, Error> {
+        sweeper.turn_to(self.id);
+        // An object that was named once cannot be published again, so it need not wait for its deadline.
+        let manifests = sweeper.slabs.keys().map(|object| object.id);
+        let slabs = sweeper.slabs.values().flatten().copied();
+        let earlier = sweeper.candidates.keys().filter_map(|item| match item {
+            Garbage::Object(object) => Some(object.id),
+            Garbage::Point(_) => None,
+        });
+        let past: HashSet<Uuid> = manifests.chain(slabs).chain(earlier).collect();
+        let is_old = |item| {
+            let Garbage::Object(object) = item else {
+                return false;
+            };
+            let is_later = |last: PointRef| begun_ms(&object) > Some(last.time_ms + SKEW_MS_MAX);
+            last.is_none_or(is_later) && (object.deadline_ms < now_ms || past.contains(&object.id))
+        };
+        let needs = (Needs::default(), published.to_vec());
+        self.delete_unneeded(sweeper, needs, is_old, now_ms).await
+    }
+
+    /// `is_old` says whether an item is garbage unless `needs` or `manifests` have it.
+    async fn delete_unneeded(
+        &self,
+        sweeper: &mut Sweeper,
+        (mut needs, manifests): (Needs, Vec<ManifestRef>),
+        is_old: impl Fn(Garbage) -> bool + Send + Sync,
+        now_ms: i64,
+    ) -> Result<u64, Error> {
         let used: HashSet<ObjectName> = manifests.iter().map(|of| of.object).collect();
         self.note_manifests(manifests, &mut needs, &mut sweeper.slabs)
             .await?;
+        let is_garbage = |item| is_old(item) && !needs.has(item) && !sweeper.named.1.has(item);
+        let garbage = self.garbage(is_garbage, &sweeper.candidates).await?;
         sweeper.slabs.retain(|object, _| used.contains(object));
-
-        let garbage = self.garbage(oldest, &needs, sweeper).await?;
         let due = sweeper.agree(garbage, now_ms);
         let path = |item: &Garbage| match item {
             Garbage::Object(object) => path_of(object),
@@ -187,32 +241,26 @@ impl Timeline {
     /// Earlier candidates are always taken, so that two passes can agree in whatever order the store lists.
     async fn garbage(
         &self,
-        oldest: PointRef,
-        needs: &Needs,
-        sweeper: &Sweeper,
+        is_garbage: impl Fn(Garbage) -> bool + Send + Sync,
+        candidates: &BTreeMap<Garbage, i64>,
     ) -> Result<Vec<Garbage>, Error> {
         let mut garbage = Vec::new();
-        let mut room = CANDIDATES_MAX.saturating_sub(sweeper.candidates.len());
+        let mut room = CANDIDATES_MAX.saturating_sub(candidates.len());
         let mut consider = |item: Garbage| {
-            let is_known = sweeper.candidates.contains_key(&item);
-            if (is_known || room > 0) && !needs.has(item) && !sweeper.named.1.has(item) {
+            let is_known = candidates.contains_key(&item);
+            if (is_known || room > 0) && is_garbage(item) {
                 room -= usize::from(!is_known);
                 garbage.push(item);
             }
         };
         let each = |name: &str| {
-            let object = self.object_named(name);
-            if let Some(object) = object.filter(|object| object.deadline_ms < oldest.time_ms) {
+            if let Some(object) = self.object_named(name) {
                 consider(Garbage::Object(object));
             }
         };
         let folder = Path::from(format!("{}/objects", self.id));
         self.store.bucket.list(&folder, None, each).await?;
-        let each = |number| {
-            if number < oldest.number {
-                consider(Garbage::Point(number));
-            }
-        };
+        let each = |number| consider(Garbage::Point(number));
         self.list_points(None, each).await?;
         Ok(garbage)
     }

@@ -85,11 +85,31 @@ impl Timeline {
             };
             named.push((backup.clone(), verdict));
         }
+        let damage = check.damage.into_values().collect();
         Ok(Verified {
             runs,
             named,
-            damage: check.damage.into_values().collect(),
+            damage: self.with_origins(damage).await?,
         })
+    }
+
+    /// Says of each inherited object which timeline it is from, and whether this store has that timeline.
+    async fn with_origins(&self, damage: Vec<Error>) -> Result<Vec<Error>, Error> {
+        let origin = |error: &Error| error.timeline().filter(|id| *id != self.id);
+        if damage.iter().all(|error| origin(error).is_none()) {
+            return Ok(damage);
+        }
+        let here = self.store.timelines().await?;
+        let explain = |error: Error| {
+            match origin(&error) {
+            Some(id) if here.contains(&id) => error.noting(&format!("inherited from timeline {id}")),
+            Some(id) => error.noting(&format!(
+                "inherited from timeline {id}, which is in another store; later points are whole once the cluster has copied it"
+            )),
+            None => error,
+        }
+        };
+        Ok(damage.into_iter().map(explain).collect())
     }
 }
 
@@ -154,6 +174,8 @@ impl Check {
         let mut manifests: Vec<_> = changed
             .filter_map(|(_, head)| head.as_ref()?.manifest)
             .collect();
+        // The tiered records of an excluded topic have no head.
+        manifests.extend(&point.body.reserved);
         let catalog = if before.is_some() || is_checkpoint {
             Some(Catalog::of(before, point))
         } else if is_first {

@@ -1,9 +1,12 @@
 //! The controller's side of the backup: it takes up the timeline, writes its points, and deletes what has expired.
+//!
+//! Without a backup it takes the timeline up only for tiered partitions, and writes no point.
 
 mod attempt;
 mod draft;
 mod expiry;
 mod lateness;
+mod tenure;
 mod window;
 mod writer;
 
@@ -15,6 +18,7 @@ use archive::{Catalog, Store};
 use broker_metadata::Unavailable;
 use machine::metadata::archive::{LEVEL, Request};
 use machine::metadata::command::{Command, Reply};
+use model::archive::{LogKey, ObjectName};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio::time::sleep;
@@ -22,11 +26,14 @@ use uuid::Uuid;
 
 use crate::Backups;
 use crate::settings::Schedule;
+use crate::status::has_tiered;
+use tenure::Tenure;
 use writer::Writer;
 
 const RETRY_INTERVAL: Duration = Duration::from_secs(2);
 /// A store without a backup is probed this often.
 const PROBE_INTERVAL: Duration = Duration::from_secs(300);
+const WITHDRAWALS_MAX: usize = 1_000;
 
 pub(crate) struct Controller {
     pub(crate) backups: Backups,
@@ -34,7 +41,7 @@ pub(crate) struct Controller {
     pub(crate) cluster_id: String,
 }
 
-/// What the controller knows beyond the metadata.
+/// The facts that the controller knows beyond the metadata.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Observation {
     /// Why points cannot be written, or are not whole.
@@ -142,21 +149,28 @@ impl Controller {
 
     /// Returns when the metadata have closed.
     async fn term(&self) {
-        let Some(schedule) = &self.backups.settings.schedule else {
-            return self.watch_store().await;
-        };
-        let mut images = self.backups.metadata.watch();
-        let token = Uuid::new_v4();
+        let schedule = self.backups.settings.schedule.as_ref();
+        let (mut images, tenure) = (self.backups.metadata.watch(), Tenure::new(self));
         loop {
             let is_writable = images.wait_for(|image| {
                 let timeline = image.archive.timeline.as_ref();
                 let here = timeline.filter(|of| of.store == self.store.identity());
-                image.level >= LEVEL && here.is_none_or(|of| !of.has_collided)
+                image.level >= LEVEL
+                    && here.is_none_or(|of| !of.has_collided)
+                    && (schedule.is_some() || has_tiered(image))
             });
-            if is_writable.await.is_err() {
+            let is_open = tokio::select! {
+                biased;
+                is_open = async { is_writable.await.is_ok() } => is_open,
+                () = self.watch_store(), if schedule.is_none() => false,
+            };
+            if !is_open {
                 return;
             }
-            let halt = self.write(schedule, token).await;
+            let halt = match schedule {
+                Some(schedule) => Box::pin(self.write(&tenure, schedule)).await,
+                None => Box::pin(self.keep(&tenure)).await,
+            };
             if !matches!(halt, Halt::Superseded) {
                 self.backups.observed.set_problem(Some(halt.to_string()));
                 sleep(RETRY_INTERVAL).await;
@@ -164,15 +178,28 @@ impl Controller {
         }
     }
 
-    async fn write(&self, schedule: &Schedule, token: Uuid) -> Halt {
-        let mut writer = match Writer::begin(self, schedule, token).await {
+    async fn write(&self, tenure: &Tenure<'_>, schedule: &Schedule) -> Halt {
+        let mut writer = match Writer::begin(tenure, schedule).await {
             Ok(writer) => writer,
             Err(halt) => return halt,
         };
         let (timeline, oldest) = (writer.timeline.clone(), Mutex::default());
         tokio::select! {
             halt = writer.run(&oldest) => halt,
-            halt = expiry::run(self, schedule, &timeline, &oldest) => halt,
+            halt = expiry::run(tenure, &timeline, Some((schedule, &oldest))) => halt,
+        }
+    }
+
+    /// Keeps a timeline for tiered partitions while the backup is off.
+    async fn keep(&self, tenure: &Tenure<'_>) -> Halt {
+        let timeline = match tenure.take_up().await {
+            Ok(timeline) => timeline,
+            Err(halt) => return halt,
+        };
+        self.backups.observed.set_store_fault(None);
+        tokio::select! {
+            halt = expiry::run(tenure, &timeline, None) => halt,
+            () = self.watch_store() => Halt::Superseded,
         }
     }
 
@@ -184,6 +211,23 @@ impl Controller {
             self.backups.observed.set_problem(problem);
             sleep(pause).await;
         }
+    }
+
+    async fn record(&self, catalog: &Catalog) -> Result<(), Halt> {
+        let record = Request::Record {
+            timeline: catalog.summary.timeline,
+            point: catalog.summary.point,
+            window: catalog.window.clone(),
+        };
+        self.submit(record).await
+    }
+
+    async fn withdraw(&self, manifests: &[(LogKey, ObjectName)]) -> Result<(), Halt> {
+        for manifests in manifests.chunks(WITHDRAWALS_MAX) {
+            let manifests = manifests.to_vec();
+            self.submit(Request::Withdraw { manifests }).await?;
+        }
+        Ok(())
     }
 
     async fn submit(&self, request: Request) -> Result<(), Halt> {

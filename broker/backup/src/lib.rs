@@ -1,10 +1,11 @@
-//! Continuous backup to an object store, and restores from it.
+//! Continuous backup to an object store, restores from it, and the uploads of tiered partitions.
 //!
 //! The controller takes a point at each interval. Every broker uploads the logs that it leads.
 //!
 //! ```text
 //! controller: close and open all barriers -> positions -> tasks => brokers: parcels -> point -> metadata
 //! broker:     heads that want slabs -> slabs -> manifest -> metadata
+//! leader:     a tiered partition's due records or inherited slabs -> slabs -> manifest -> metadata
 //! ```
 #![deny(unsafe_code)]
 #![cfg_attr(
@@ -28,6 +29,7 @@ use api::admin::{BackupStatus, NamedBackup};
 use archive::Store;
 use broker_metadata as metadata;
 use broker_partition::Roster;
+use broker_partition::tier::Stores;
 use broker_peer::Mesh;
 use broker_queue::Queues;
 use broker_raft::Groups;
@@ -40,8 +42,9 @@ use participant::Participant;
 pub use settings::Settings;
 use source::Sources;
 pub use source::groups::stored_image;
+use source::partitions::Tiers;
 
-/// What the backup of a broker stands on.
+/// The parts of a broker that its backup uses.
 pub struct Parts {
     pub settings: Settings,
     pub cluster_id: String,
@@ -50,6 +53,8 @@ pub struct Parts {
     pub groups: Groups,
     pub roster: Roster,
     pub queues: Queues,
+    /// The stores that the partitions read.
+    pub stores: Stores,
 }
 
 /// This broker's part in the backup. Cheap to clone.
@@ -61,6 +66,24 @@ pub struct Backups {
     store: Option<Store>,
     /// Current while this broker is the controller.
     observed: Observed,
+}
+
+/// Opens the cluster's own store, and the one from which it was restored. Neither makes a request until it is used.
+///
+/// # Errors
+/// The settings of the own store cannot be used.
+pub fn stores(
+    settings: &Settings,
+    restore: Option<&restore::Settings>,
+) -> Result<Stores, archive::Error> {
+    let own = settings.store.as_ref().map(Store::open).transpose()?;
+    // A restored cluster may have outlived the keys of its parent.
+    let parent = restore.map(restore::Settings::open_store).transpose();
+    let parent = parent.unwrap_or_else(|error| {
+        tracing::warn!(%error, "tiered records are not read from the store of the restore");
+        None
+    });
+    Ok(Stores { own, parent })
 }
 
 impl Backups {
@@ -83,18 +106,15 @@ impl Backups {
     }
 
     /// Answers the controller from now on. The future does this broker's work until `stop`.
-    ///
-    /// # Errors
-    /// The settings of the store cannot be used.
     pub fn start(
         parts: Parts,
         telemetry: &Telemetry,
         stop: CancellationToken,
-    ) -> Result<(Self, BoxFuture<'static, ()>), archive::Error> {
-        let Some(location) = &parts.settings.store else {
-            return Ok((Self::off(parts.metadata, parts.mesh), Box::pin(async {})));
+    ) -> (Self, BoxFuture<'static, ()>) {
+        let stores = parts.stores;
+        let Some(store) = stores.own.clone() else {
+            return (Self::off(parts.metadata, parts.mesh), Box::pin(async {}));
         };
-        let store = Store::open(location)?;
         let backups = Self {
             settings: Arc::new(parts.settings),
             store: Some(store.clone()),
@@ -106,21 +126,21 @@ impl Backups {
         if timeline.is_none_or(|of| of.has_collided) {
             groups.keep_entries(0);
         }
-        let read = store.clone();
-        let sources = move || Sources::new(&groups, &roster, &queues, &read);
+        let tiers = Tiers::new(roster.clone(), stores.clone());
+        let sources = move || Sources::new(&groups, &roster, &queues, &stores);
         let participant = Participant::start(&backups, store.clone(), Box::new(sources));
         let controller = Controller {
             backups: backups.clone(),
             store,
             cluster_id: parts.cluster_id,
         };
-        metrics::register(telemetry, backups.clone(), participant.counts());
+        metrics::register(telemetry, backups.clone(), &participant);
         let work = async move {
-            let both = async { tokio::join!(participant.run(), controller.run()) };
+            let both = async { tokio::join!(participant.run(tiers), controller.run()) };
             stop.run_until_cancelled(both).await;
             participant.stop();
         };
-        Ok((backups, Box::pin(work)))
+        (backups, Box::pin(work))
     }
 
     /// The cluster's own store.
@@ -133,20 +153,19 @@ impl Backups {
     }
 
     pub async fn status(&self) -> BackupStatus {
-        let observation = match self.store {
-            Some(_) => Some(protocol::observation(&self.mesh, &self.metadata).await),
-            None => None,
+        let (observation, of_brokers) = match self.store {
+            Some(_) => tokio::join!(
+                protocol::observation(&self.mesh, &self.metadata),
+                protocol::tiering_problem(&self.mesh, &self.metadata),
+            ),
+            None => Default::default(),
         };
         let store = self.store.as_ref().map(Store::identity);
         let (image, now_ms) = (self.metadata.image(), self.metadata.now_ms());
         let schedule = self.settings.schedule.as_ref();
-        status::of(
-            &image,
-            store,
-            schedule,
-            observation.unwrap_or_default(),
-            now_ms,
-        )
+        let mut status = status::of(&image, store, schedule, observation, now_ms);
+        status.tiering.problem = status.tiering.problem.take().or(of_brokers);
+        status
     }
 
     pub fn named(&self, name: &str) -> Option<NamedBackup> {

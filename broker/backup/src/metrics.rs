@@ -4,26 +4,33 @@ use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use api::admin::BackupState;
 use archive::Store;
 use broker_runtime::telemetry::Telemetry;
+use parking_lot::Mutex;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric};
 use prometheus_client::metrics::MetricType;
 use prometheus_client::metrics::counter::ConstCounter;
 use prometheus_client::metrics::gauge::ConstGauge;
+use tokio::time::Instant;
 
-use crate::participant::Counts;
+use crate::consolidator::Backlog;
+use crate::participant::{Counts, Participant};
 use crate::{Backups, status};
 
-pub(crate) fn register(telemetry: &Telemetry, backups: Backups, counts: Arc<Counts>) {
-    let figures = Figures { backups, counts };
+pub(crate) fn register(telemetry: &Telemetry, backups: Backups, participant: &Participant) {
+    let figures = Figures {
+        backups,
+        counts: participant.counts(),
+        backlog: participant.backlog(),
+    };
     telemetry.register_named(|registry| registry.register_collector(Box::new(figures)));
 }
 
 struct Figures {
     backups: Backups,
     counts: Arc<Counts>,
+    backlog: Arc<Mutex<Backlog>>,
 }
 
 /// A name, a help text and a value.
@@ -44,7 +51,7 @@ impl Collector for Figures {
             let counter = encoder.encode_descriptor(name, help, None, MetricType::Counter)?;
             ConstCounter::new(value).encode(counter)?;
         }
-        for (name, help, value) in self.gauges(store) {
+        for (name, help, value) in self.gauges(store).into_iter().chain(self.tiering()) {
             let gauge = encoder.encode_descriptor(name, help, None, MetricType::Gauge)?;
             ConstGauge::new(value).encode(gauge)?;
         }
@@ -53,7 +60,7 @@ impl Collector for Figures {
 }
 
 impl Figures {
-    fn counters(&self, store: &Store) -> [Figure; 7] {
+    fn counters(&self, store: &Store) -> [Figure; 8] {
         let (store, cuts) = (store.counts(), &self.counts);
         [
             (
@@ -91,23 +98,71 @@ impl Figures {
                 "Time for which this broker held its writes",
                 cuts.closed_micros.load(Ordering::Relaxed) as f64 / 1e6,
             ),
+            (
+                "millrace_tiering_failures",
+                "Uploads and copies of tiered partitions that failed",
+                self.backlog.lock().failures as f64,
+            ),
+        ]
+    }
+
+    /// Each is of the tiered partitions that this broker leads.
+    fn tiering(&self) -> [Figure; 4] {
+        let backlog = self.backlog.lock();
+        let stalled = backlog.stalled(Instant::now()).unwrap_or_default();
+        [
+            (
+                "millrace_tiering_stored_bytes",
+                "Size of the slabs of the tiered partitions that this broker leads",
+                backlog.tiered_bytes() as f64,
+            ),
+            (
+                "millrace_tiering_waiting_bytes",
+                "Size of the records of those partitions whose upload is due",
+                backlog.waiting_bytes as f64,
+            ),
+            (
+                "millrace_tiering_stalled_seconds",
+                "Longest time for which one of those partitions has waited for an upload or a copy without progress",
+                stalled.as_secs_f64(),
+            ),
+            (
+                "millrace_tiering_inherited_partitions",
+                "Those partitions that still read objects of an earlier timeline",
+                backlog.inherited_partitions() as f64,
+            ),
         ]
     }
 
     /// Every broker exports the window, so that it is still known while the cluster has no controller.
     fn gauges(&self, store: &Store) -> Vec<Figure> {
         let flag = |is_set: bool| f64::from(u8::from(is_set));
+        let (metadata, seen) = (&self.backups.metadata, self.backups.observed.get(store));
+        let (image, identity) = (metadata.image(), Some(store.identity()));
         let mut gauges = vec![(
             "millrace_object_store_failing",
             "1 while this broker's latest request to the object store has failed",
             flag(store.last_failure().is_some()),
         )];
-        let Some(schedule) = &self.backups.settings.schedule else {
+        let schedule = self.backups.settings.schedule.as_ref();
+        if schedule.is_some() || status::has_tiered(&image) {
+            let timeline = status::timeline_in(&image, identity);
+            gauges.extend([
+                (
+                    "millrace_backup_collided",
+                    "1 while a copy of this cluster writes to its timeline",
+                    flag(timeline.is_some_and(|of| of.has_collided)),
+                ),
+                (
+                    "millrace_backup_sweep_failing",
+                    "On the controller: 1 while expired objects cannot be deleted",
+                    flag(seen.store_fault.is_some()),
+                ),
+            ]);
+        }
+        let Some(schedule) = schedule else {
             return gauges;
         };
-        let (metadata, seen) = (&self.backups.metadata, self.backups.observed.get(store));
-        let (image, identity) = (metadata.image(), Some(store.identity()));
-        let has_fault = seen.store_fault.is_some();
         let status = status::of(&image, identity, Some(schedule), seen, metadata.now_ms());
         let seconds = |time_ms: Option<i64>| time_ms.unwrap_or(0) as f64 / 1e3;
         gauges.extend([
@@ -137,11 +192,6 @@ impl Figures {
                 seconds(status.gaps.last().map(|gap| gap.to_ms)),
             ),
             (
-                "millrace_backup_collided",
-                "1 while a copy of this cluster writes to its timeline",
-                flag(status.state == BackupState::Collided),
-            ),
-            (
                 "millrace_backup_logs_behind",
                 "On the controller: logs that the last point has as of an earlier time",
                 status.behind_count as f64,
@@ -150,11 +200,6 @@ impl Figures {
                 "millrace_backup_logs_incomplete",
                 "On the controller: logs whose older part is still being uploaded",
                 status.incomplete_count as f64,
-            ),
-            (
-                "millrace_backup_sweep_failing",
-                "On the controller: 1 while expired objects cannot be deleted",
-                flag(has_fault),
             ),
         ]);
         gauges

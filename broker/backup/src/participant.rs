@@ -16,8 +16,9 @@ use tokio_util::task::AbortOnDropHandle;
 use uuid::Uuid;
 
 use crate::Backups;
-use crate::consolidator::Consolidator;
+use crate::consolidator::{Backlog, Consolidator};
 use crate::protocol::{Noted, Outcome, POLL_WAIT, Postcard, Progress, Question, Uploaded};
+use crate::source::partitions::Tiers;
 use crate::source::{self, Sources, Task};
 
 /// An attempt ends when the controller has not asked about it for this long.
@@ -25,6 +26,8 @@ const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(300);
 const UPKEEP_INTERVAL: Duration = Duration::from_secs(5);
 /// The longest wait of the writers that a controller can ask for.
 const HOLD_MAX: Duration = Duration::from_secs(1);
+/// A tiered partition that waits this long for a slab is a problem, also without a failure.
+const STALL_TIMEOUT: Duration = Duration::from_secs(300);
 
 type NewSources = Box<dyn Fn() -> Sources + Send + Sync>;
 
@@ -115,7 +118,11 @@ impl Participant {
         Arc::clone(&self.counts)
     }
 
-    pub(crate) async fn run(&self) {
+    pub(crate) fn backlog(&self) -> Arc<Mutex<Backlog>> {
+        Arc::clone(self.consolidator.backlog())
+    }
+
+    pub(crate) async fn run(&self, tiers: Tiers) {
         let upkeep = async {
             loop {
                 self.review(&self.backups.metadata.image());
@@ -124,7 +131,7 @@ impl Participant {
         };
         tokio::select! {
             () = upkeep => {}
-            () = self.consolidator.run() => {}
+            () = Box::pin(self.consolidator.run(tiers)) => {}
         }
     }
 
@@ -172,7 +179,24 @@ impl Participant {
                 Postcard::encode(&true)
             }
             Question::Observe => Postcard::encode(&self.backups.observed.get(&self.store)),
+            Question::Tiering => Postcard::encode(&self.tiering_problem()),
         })
+    }
+
+    /// A job fails only after minutes of retries, so a request that is being retried counts too.
+    fn tiering_problem(&self) -> Option<String> {
+        let backlog = self.consolidator.backlog().lock();
+        let stalled = backlog.stalled(Instant::now())?;
+        let retried = || Some(self.store.last_failure()?.to_string());
+        let slow = || {
+            let (this, minutes) = (self.backups.metadata.this_broker(), stalled.as_secs() / 60);
+            (stalled >= STALL_TIMEOUT).then(|| {
+                format!(
+                    "a partition on broker {this} has waited {minutes} minutes for an upload; check the store's speed and remote.log.manager.copy.max.bytes.per.second"
+                )
+            })
+        };
+        backlog.problem().or_else(retried).or_else(slow)
     }
 
     fn close(&self, id: Uuid, store: &str, hold: Duration) -> Result<(), String> {

@@ -1,4 +1,4 @@
-//! What the controller asks of the brokers for one point.
+//! The controller's questions to the brokers for one point.
 
 use std::time::Duration;
 
@@ -6,8 +6,9 @@ use archive::{Covered, Parcel, Position};
 use broker_metadata as metadata;
 use broker_peer::{Decode, Encode, Mesh, Service};
 use bytes::Bytes;
-use model::Epoch;
+use futures::future::join_all;
 use model::archive::{LogKey, ObjectName};
+use model::{BrokerId, Epoch};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -48,6 +49,8 @@ pub(crate) enum Question {
     },
     /// For the controller. The answer is an [`Observation`].
     Observe,
+    /// For any broker. The answer is `Option<String>`: why its tiered partitions are not uploaded.
+    Tiering,
 }
 
 /// Each position, with a partition's leader epoch.
@@ -70,7 +73,7 @@ pub(crate) struct Uploaded {
     pub(crate) problem: Option<String>,
 }
 
-/// What a point means for the logs of one broker.
+/// The consequences of a point for the logs of one broker.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Outcome {
     pub(crate) timeline: Uuid,
@@ -109,7 +112,7 @@ impl<T: DeserializeOwned> Decode<T> for Postcard {
     }
 }
 
-/// What the controller knows beyond the metadata.
+/// The facts that the controller knows beyond the metadata.
 pub(crate) async fn observation(mesh: &Mesh, metadata: &metadata::Handle) -> Observation {
     let Some(controller) = metadata.active_controller() else {
         return Observation::of_problem("the cluster has no controller; start its brokers".into());
@@ -120,4 +123,21 @@ pub(crate) async fn observation(mesh: &Mesh, metadata: &metadata::Handle) -> Obs
             "the controller, broker {controller}, does not answer or has no object store; check that it runs with the same settings"
         ))
     })
+}
+
+/// The first problem that a live broker has with its tiered partitions.
+pub(crate) async fn tiering_problem(mesh: &Mesh, metadata: &metadata::Handle) -> Option<String> {
+    let image = metadata.image();
+    if image.archive.tiers.is_empty() {
+        return None;
+    }
+    let live = image.brokers.values().filter(|broker| !broker.fenced);
+    let live: Vec<BrokerId> = live.map(|broker| broker.id).collect();
+    let ask = |id: BrokerId| async move {
+        let asked =
+            mesh.ask_within::<_, Option<String>>(id, &Question::Tiering, OBSERVATION_TIMEOUT);
+        asked.await.ok().flatten()
+    };
+    let answers = join_all(live.into_iter().map(ask)).await;
+    answers.into_iter().flatten().next()
 }

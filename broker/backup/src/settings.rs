@@ -25,6 +25,8 @@ pub struct Settings {
     pub(crate) store: Option<Location>,
     /// Set while the backup is on.
     pub(crate) schedule: Option<Schedule>,
+    /// That of the schedule. Tiering needs it also while the backup is off.
+    pub(crate) grace: Duration,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -40,6 +42,11 @@ pub(crate) struct Schedule {
 }
 
 impl Settings {
+    /// The cluster's own store.
+    pub fn store(&self) -> Option<&Location> {
+        self.store.as_ref()
+    }
+
     /// # Errors
     /// A value is not valid, or the backup is on without a store.
     pub fn read(settings: &BTreeMap<String, String>) -> Result<Self, Problem> {
@@ -56,8 +63,11 @@ impl Settings {
             let reason = "a backup needs a store; set millrace.object.store.url";
             return Err(problem(ENABLE, enable, reason));
         }
-        let schedule = is_enabled.then_some(schedule);
-        Ok(Self { store, schedule })
+        Ok(Self {
+            store,
+            grace: schedule.grace,
+            schedule: is_enabled.then_some(schedule),
+        })
     }
 }
 

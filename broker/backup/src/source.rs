@@ -1,4 +1,4 @@
-//! What the backup needs of each kind of log.
+//! The interface between the backup and each kind of log.
 
 use std::io;
 use std::sync::Arc;
@@ -32,6 +32,9 @@ pub(crate) enum Error {
     Changed,
     #[error("cannot read the log: {0}")]
     Disk(String),
+    /// A tiered partition's local log does not continue its slabs.
+    #[error("{0}")]
+    Disjoint(String),
 }
 
 /// The upload of one log for one point.
@@ -42,6 +45,8 @@ pub(crate) struct Task {
     pub(crate) head: Option<Head>,
     /// The manifest in the metadata at the cut.
     pub(crate) manifest: Option<ManifestRef>,
+    /// The log is a tiered partition at the cut, so its manifest is a part of it.
+    pub(crate) is_tiered: bool,
 }
 
 /// The result of [`Source::consolidate`].
@@ -85,6 +90,7 @@ pub(crate) trait Source: Send + Sync + 'static {
     /// Writes slabs towards `end`: a whole base, or one further slab. `None` if nothing can be done now.
     ///
     /// `before` is the published manifest. Slabs below the log's start, and slabs that no longer match the log, are dropped.
+    /// It is not called for a tiered partition.
     fn consolidate<'a>(
         &'a self,
         log: LogKey,
@@ -112,12 +118,12 @@ impl Sources {
         groups: &broker_raft::Groups,
         roster: &broker_partition::Roster,
         queues: &broker_queue::Queues,
-        store: &archive::Store,
+        stores: &broker_partition::tier::Stores,
     ) -> Self {
         Self([
             Box::new(groups::source(groups.clone(), queues.clone())),
             Box::new(classic::source(queues.clone())),
-            Box::new(partitions::source(roster.clone(), store.clone())),
+            Box::new(partitions::source(roster.clone(), stores.clone())),
         ])
     }
 

@@ -1,11 +1,12 @@
 //! The backup's status, from the metadata and from what the controller has seen.
 
 use api::admin::{
-    BackupGap, BackupPoint, BackupState, BackupStatus, NamedBackup, NamedBackupState,
+    BackupGap, BackupPoint, BackupState, BackupStatus, NamedBackup, NamedBackupState, TieringStatus,
 };
 use machine::metadata::archive::{Backup, LEVEL, Timeline};
 use machine::metadata::feature;
 use machine::metadata::image::Image;
+use machine::metadata::tier::Tier;
 use model::archive::{PointRef, Window};
 
 use crate::controller::Observation;
@@ -13,6 +14,24 @@ use crate::settings::{Schedule, millis};
 
 /// A problem counts once a point is this much later than its interval. Before that it may be one retried request.
 const LATE_MS: i64 = 5_000;
+const COLLIDED: &str = "a copy of this cluster, such as one from volume snapshots, writes to the same timeline; run `millrace backup new-timeline` on this cluster";
+
+/// The cluster's timeline, unless another store or a forced recovery is about to end it.
+pub(crate) fn timeline_in<'a>(image: &'a Image, store: Option<&str>) -> Option<&'a Timeline> {
+    let timeline = image.archive.timeline.as_deref();
+    timeline.filter(|of| Some(of.store.as_str()) == store && of.recoveries == image.recoveries)
+}
+
+/// Whether the cluster has tiered partitions, or has had some in its timeline.
+pub(crate) fn has_tiered(image: &Image) -> bool {
+    !image.archive.tiers.is_empty() || image.archive.claim.is_some()
+}
+
+/// Whether the partition reads an object outside the timeline.
+pub(crate) fn inherits(tier: Tier, timeline: Option<&Timeline>) -> bool {
+    let manifest = tier.manifest;
+    manifest.is_some_and(|manifest| timeline.is_none_or(|of| !manifest.is_within(of.id)))
+}
 
 pub(crate) fn of(
     image: &Image,
@@ -25,7 +44,11 @@ pub(crate) fn of(
     let timeline = timeline.filter(|of| Some(of.store.as_str()) == store);
     let unused = Window::default();
     let window = timeline.map_or(&unused, |timeline| &timeline.window);
+    let tiering = tiering(image, store, &seen);
     let (state, problem) = match schedule {
+        None if timeline.is_some_and(|of| of.has_collided) && has_tiered(image) => {
+            (BackupState::Off, Some(COLLIDED.to_owned()))
+        }
         None => (BackupState::Off, seen.problem.clone()),
         Some(_) if image.level < LEVEL => (BackupState::Failing, Some(level_too_low())),
         Some(schedule) => state(timeline, schedule, &seen, now_ms),
@@ -52,7 +75,28 @@ pub(crate) fn of(
         behind_count: seen.behind_count,
         incomplete_count: seen.incomplete_count,
         backups: backups.collect(),
+        tiering,
     }
+}
+
+/// Its problem is one that stops the uploads of all brokers.
+fn tiering(image: &Image, store: Option<&str>, seen: &Observation) -> TieringStatus {
+    let (archive, timeline) = (&image.archive, timeline_in(image, store));
+    let mut status = TieringStatus::default();
+    for tier in archive.tiers.keys().filter_map(|at| archive.tier(*at)) {
+        status.partitions += 1;
+        status.bytes += tier.manifest.map_or(0, |of| of.bytes);
+        status.inherited_partitions += u64::from(inherits(tier, timeline));
+    }
+    status.problem = match timeline {
+        _ if status.partitions == 0 => None,
+        _ if store.is_none() => Some(
+            "the cluster has tiered topics but no object store; set spec.objectStore or millrace.object.store.url again".to_owned(),
+        ),
+        Some(timeline) => timeline.has_collided.then(|| COLLIDED.to_owned()),
+        None => seen.problem.clone(),
+    };
+    status
 }
 
 fn state(
@@ -62,8 +106,7 @@ fn state(
     now_ms: i64,
 ) -> (BackupState, Option<String>) {
     if timeline.is_some_and(|timeline| timeline.has_collided) {
-        let problem = "a copy of this cluster, such as one from volume snapshots, writes to the same timeline; run `millrace backup new-timeline` on this cluster";
-        return (BackupState::Collided, Some(problem.to_owned()));
+        return (BackupState::Collided, Some(COLLIDED.to_owned()));
     }
     let window = timeline.map(|timeline| &timeline.window);
     let newest = window.and_then(|window| window.newest);

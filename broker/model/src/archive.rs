@@ -39,6 +39,9 @@ pub struct ManifestRef {
     pub epoch: i64,
     /// The size of all slabs.
     pub bytes: u64,
+    /// The number of slabs that lie in another timeline than the manifest.
+    #[serde(default)]
+    pub inherited: u32,
 }
 
 /// A point of a timeline. Numbers start at 1 and have no gaps, and times never go back.
@@ -46,6 +49,15 @@ pub struct ManifestRef {
 pub struct PointRef {
     pub number: u64,
     pub time_ms: i64,
+}
+
+/// One link of a chain that only one cluster can continue. It tells a cluster from a copy of its disks, also without points.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Claim {
+    pub timeline: Uuid,
+    /// Numbers start at 1 and have no gaps.
+    pub number: u64,
+    pub token: Uuid,
 }
 
 /// The points of a timeline that can be restored.
@@ -75,6 +87,14 @@ pub struct NamedPoint {
     pub asked: u64,
     pub point: PointRef,
     pub keep_until_ms: Option<i64>,
+}
+
+impl ManifestRef {
+    /// Whether the manifest and all its slabs lie in this timeline.
+    #[must_use]
+    pub fn is_within(&self, timeline: Uuid) -> bool {
+        self.object.timeline == timeline && self.inherited == 0
+    }
 }
 
 impl fmt::Display for LogKey {

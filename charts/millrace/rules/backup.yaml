@@ -53,3 +53,14 @@ groups:
           description: |
             A copy of cluster {{ $labels.namespace }}/{{ $labels.cluster }} writes to the same timeline.
             This cluster uploads nothing until `millrace backup new-timeline`.
+      - alert: MillraceTieringStalled
+        expr: |
+          max by (namespace, cluster) (last_over_time(millrace_tiering_stalled_seconds[5m])) > 600
+        labels: { severity: critical }
+        annotations:
+          runbook: docs/runbooks/tiering-stalled.md
+          dashboard: /d/millrace-cluster?var-namespace={{ $labels.namespace }}&var-cluster={{ $labels.cluster }}
+          summary: Tiering of cluster {{ $labels.namespace }}/{{ $labels.cluster }} has stalled
+          description: |
+            A tiered partition of cluster {{ $labels.namespace }}/{{ $labels.cluster }} has waited ten minutes for an upload or a copy.
+            Its replicas keep all records that the store lacks, so their disks fill. `millrace backup status` has the cause.

@@ -281,3 +281,32 @@ rows:
         empty: No backup
         queries:
           "{{pod}}": max by (pod) (rate(millrace_backup_hold_seconds_total{$scope}[$__rate_interval]))
+
+  - title: Tiered storage
+    stats:
+      - title: Tiered bytes
+        description: The size of the slabs of all tiered partitions.
+        unit: bytes
+        empty: No object store
+        query: sum(millrace_tiering_stored_bytes{$scope})
+      - title: Longest wait for an upload
+        description: The longest time for which a tiered partition has waited for an upload or a copy without progress.
+        unit: s
+        empty: No object store
+        query: max(millrace_tiering_stalled_seconds{$scope})
+      - title: Inherited partitions
+        description: Tiered partitions that still read objects of an earlier timeline. Keep that timeline until this is 0.
+        empty: No object store
+        query: sum(millrace_tiering_inherited_partitions{$scope})
+    graphs:
+      - title: Bytes that wait for an upload
+        description: Records whose upload is due. Replicas cannot delete them yet.
+        unit: bytes
+        empty: No object store
+        queries:
+          "{{pod}}": max by (pod) (millrace_tiering_waiting_bytes{$scope})
+      - title: Failed uploads
+        description: Uploads and copies of tiered partitions that failed, in each second.
+        empty: No object store
+        queries:
+          "{{pod}}": max by (pod) (rate(millrace_tiering_failures_total{$scope}[$__rate_interval]))

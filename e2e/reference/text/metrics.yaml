@@ -53,6 +53,11 @@ descriptions:
   millrace_object_store_read_bytes_total: Bytes read from the object store.
   millrace_object_store_requests_total: Requests to the object store. Only a broker with a store has the metrics of this table.
   millrace_object_store_written_bytes_total: Bytes written to the object store.
+  millrace_tiering_failures_total: Uploads and copies of tiered partitions that failed.
+  millrace_tiering_inherited_partitions: Tiered partitions that this broker leads, and that still read objects of an earlier timeline.
+  millrace_tiering_stalled_seconds: The longest time for which a tiered partition that this broker leads has waited for an upload or a copy without progress.
+  millrace_tiering_stored_bytes: The size of the slabs of the tiered partitions that this broker leads.
+  millrace_tiering_waiting_bytes: The size of the records whose upload is due, in the tiered partitions that this broker leads.
   millrace_broker_restart_permitted: 1 while somebody holds the restart permit for the named broker. Every broker reports all brokers.
   millrace_broker_unfenced: 1 while the named broker is registered and not fenced. Every broker reports all brokers.
   millrace_brokers_cordoned: Brokers that are being emptied, or have been. Only the controller reports it.
@@ -139,6 +144,10 @@ descriptions:
   millrace_rebalance_bytes_left: Estimate of the bytes that the remaining moves of partitions copy. Only the controller reports it.
   millrace_rebalance_moves_left: Moves of replicas that are not complete, including those under way. Only the controller reports it.
   millrace_rebalance_moves_started_total: Moves of replicas that this broker has started as the controller. Only the controller reports it.
+  millrace_tiering_cache_bytes: Memory of the blocks, footers and manifests that this broker keeps for readers of tiered records.
+  millrace_tiering_loaded_bytes_total: Bytes of blocks that this broker has downloaded for readers.
+  millrace_tiering_read_bytes_total: Bytes of batches that readers got from the object store.
+  millrace_tiering_read_errors_total: Reads of tiered records that failed. The log names the cause.
   millrace_topic_records_total: Records appended to the partitions of the topic that this broker leads.
   millrace_topic_waiting_records: Records that wait for the topic's delivery delay or for their `millrace-deliver-at` time.
   millrace_unclean_election_timestamp_seconds: Unix time of the latest unclean election, or 0. A broker does not know of elections before the snapshot that it started from.
@@ -162,6 +171,7 @@ descriptions:
   MillraceBackupCollided: A copy of the cluster writes to the same timeline.
   MillraceBackupGap: A time without points has ended within the last hour.
   MillraceBackupStale: The newest point of the backup is older than 5 minutes and three intervals.
+  MillraceTieringStalled: A tiered partition has waited more than 10 minutes for an upload or a copy.
   MillraceObjectStoreUnreachable: A broker's latest request to the object store has failed, and there are new failures.
   MillraceDiskFilling: A broker's disk has less than 15 % free.
   MillraceDiskFullSoon: The trend of the last 6 hours fills a broker's disk within 4 hours. The rule needs 6 hours of history.

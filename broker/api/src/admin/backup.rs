@@ -26,6 +26,21 @@ pub struct BackupStatus {
     /// Logs whose older part is still being uploaded. No new point can be restored before they are complete.
     pub incomplete_count: u64,
     pub backups: Vec<NamedBackup>,
+    #[serde(default)]
+    pub tiering: TieringStatus,
+}
+
+/// The partitions whose older records are in the object store. Tiering works also while the backup is off.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct TieringStatus {
+    pub partitions: u64,
+    /// The size of their slabs.
+    pub bytes: u64,
+    /// Partitions that still read objects of an earlier timeline. At 0 the cluster is self-contained.
+    pub inherited_partitions: u64,
+    /// Why slabs cannot be written or copied, with the fix.
+    pub problem: Option<String>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -27,7 +27,7 @@ const RETRIES: RetryConfig = RetryConfig {
     retry_timeout: Duration::from_secs(30),
 };
 
-/// What EKS and ECS put into the environment of a workload.
+/// The variables that EKS and ECS put into the environment of a workload.
 const AWS_IDENTITY: [&str; 8] = [
     "AWS_REGION",
     "AWS_ROLE_ARN",
@@ -38,7 +38,7 @@ const AWS_IDENTITY: [&str; 8] = [
     "AWS_CONTAINER_CREDENTIALS_FULL_URI",
     "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE",
 ];
-/// What AKS puts there.
+/// The variables that AKS puts there.
 const AZURE_IDENTITY: [&str; 4] = [
     "AZURE_CLIENT_ID",
     "AZURE_TENANT_ID",

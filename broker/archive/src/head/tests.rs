@@ -31,6 +31,7 @@ fn slabs(start: i64, end: i64) -> Option<ManifestRef> {
         end,
         epoch: 0,
         bytes: 1,
+        inherited: 0,
     })
 }
 

@@ -9,8 +9,8 @@ use model::archive::{LogKey, ManifestRef, NamedPoint, PointRef, Window};
 use uuid::Uuid;
 
 use crate::{
-    Body, Catalog, Chunk, Covered, Error, Head, Manifest, Parcels, Point, Position, Summary,
-    Timeline, Written,
+    Body, Catalog, Chunk, Covered, Error, Head, Manifest, Parcels, Point, Position, Slab, Slabs,
+    Store, Summary, Timeline, Written,
 };
 
 pub(super) const MINUTE_MS: i64 = 60_000;
@@ -47,6 +47,8 @@ struct Log {
     start: i64,
     epoch: i64,
     has_base: bool,
+    /// Set for a tiered log: the records below are only in its slabs.
+    local_start: Option<i64>,
     is_idle: bool,
     is_leaderless: bool,
     /// A finished manifest, with the epoch in which it was written and its deadline.
@@ -64,6 +66,7 @@ impl Log {
     }
 
     fn chunks(&self, from: i64, to: i64) -> impl Iterator<Item = Chunk> {
+        assert!(Some(from) >= self.local_start, "{from} is not local");
         (from..to).step_by(7).map(move |from| {
             let to = to.min(from + 7);
             let records = self.records[from as usize..to as usize].iter();
@@ -80,8 +83,9 @@ impl Log {
         self.is_idle ^= dice.one_in(10);
         self.is_leaderless = dice.one_in(if self.is_leaderless { 2 } else { 30 });
         if dice.one_in(60) {
+            let first = self.start.max(self.local_start.unwrap_or(0));
             self.records
-                .truncate(dice.between(self.start, self.end()) as usize);
+                .truncate(dice.between(first, self.end()) as usize);
             self.epoch += 1;
         }
         if !self.is_idle {
@@ -92,7 +96,7 @@ impl Log {
             self.start = dice.between(self.start, self.end());
         }
         // A new leader may have deleted less.
-        if dice.one_in(60) {
+        if dice.one_in(60) && self.local_start.is_none() {
             self.start = (self.start - 3).max(0);
         }
     }
@@ -128,8 +132,10 @@ pub(super) struct Cluster {
     pub(super) now_ms: i64,
     pub(super) window: Window,
     pub(super) published: BTreeMap<LogKey, ManifestRef>,
-    /// What each restorable point must replay to.
+    /// The content to which each restorable point must replay.
     pub(super) expected: BTreeMap<u64, Content>,
+    /// New logs without a base are tiered.
+    pub(super) has_tiers: bool,
     logs: BTreeMap<LogKey, Log>,
     next_log: u64,
     catalog: Option<Catalog>,
@@ -145,6 +151,7 @@ impl Cluster {
             window: Window::default(),
             published: BTreeMap::new(),
             expected: BTreeMap::new(),
+            has_tiers: false,
             logs: BTreeMap::new(),
             next_log: 0,
             catalog: None,
@@ -154,9 +161,7 @@ impl Cluster {
 
     /// Lets up to 20 minutes pass, and writes a point. The window keeps `window_ms`.
     pub(super) async fn step(&mut self, window_ms: i64) {
-        self.now_ms += self.dice.between(1, 20 * MINUTE_MS);
-        self.change_logs();
-        self.write_slabs().await;
+        self.step_without_point().await;
         if let Some((oldest, newest)) = self.window.oldest.zip(self.window.newest) {
             let start_ms = newest.time_ms - window_ms;
             let start = self
@@ -166,6 +171,53 @@ impl Cluster {
             self.window.oldest = start.or(Some(oldest));
         }
         self.write_point().await;
+    }
+
+    pub(super) async fn step_without_point(&mut self) {
+        self.now_ms += self.dice.between(1, 20 * MINUTE_MS);
+        self.change_logs();
+        self.write_slabs().await;
+    }
+
+    pub(super) fn last_point(&self) -> Option<PointRef> {
+        self.catalog.as_ref().map(|of| of.summary.point)
+    }
+
+    /// Only the manifests of tiered logs stay.
+    pub(super) fn begin_timeline(&mut self) {
+        self.timeline = self.timeline.store.timeline(Uuid::new_v4());
+        (self.window, self.catalog) = Default::default();
+        self.expected.clear();
+        self.content.clear();
+        self.published
+            .retain(|log, _| self.logs[log].local_start.is_some());
+        self.logs
+            .values_mut()
+            .for_each(|log| log.unpublished = None);
+    }
+
+    /// Reads the slabs of each tiered log, and returns the number of records that exist nowhere else.
+    pub(super) async fn assert_tiers(&self) -> i64 {
+        let (store, mut count) = (&self.timeline.store, 0);
+        for (key, log) in &self.logs {
+            let Some(end) = log.local_start.filter(|end| *end > log.start) else {
+                continue;
+            };
+            let (manifest, mut bytes) = (self.published[key], Vec::new());
+            for slab in store.manifest(&manifest).await.unwrap().slabs {
+                for block in store.footer(&slab).await.unwrap().blocks {
+                    bytes.extend(store.block(&slab, &block).await.unwrap().bytes);
+                }
+            }
+            let records = log.records[manifest.start as usize..end as usize].iter();
+            assert!(manifest.start <= log.start, "{key}");
+            assert_eq!(
+                bytes,
+                Vec::from_iter(records.flat_map(|of| of.to_be_bytes()))
+            );
+            count += end - log.start;
+        }
+        count
     }
 
     /// Names the newest restorable point. The next point records the name.
@@ -217,11 +269,13 @@ impl Cluster {
         self.logs.retain(|_, _| !self.dice.one_in(100));
         while self.logs.len() < LOGS {
             self.next_log += 1;
+            let (records, has_base) = (vec![1; self.dice.below(35)], self.dice.one_in(2));
             let log = Log {
-                records: vec![1; self.dice.below(35)],
+                records,
                 start: 0,
                 epoch: 1,
-                has_base: self.dice.one_in(2),
+                has_base,
+                local_start: (self.has_tiers && !has_base).then_some(0),
                 is_idle: false,
                 is_leaderless: false,
                 unpublished: None,
@@ -239,7 +293,8 @@ impl Cluster {
         for (&key, log) in &mut self.logs {
             let head = self.catalog.as_ref().and_then(|of| of.heads.get(&key));
             let is_asked = head.is_some_and(|head| head.wanted.is_some()) || self.dice.one_in(20);
-            if is_asked && log.unpublished.is_none() {
+            let is_due = log.local_start.is_some() && self.dice.one_in(2);
+            if (is_asked || is_due) && log.unpublished.is_none() {
                 let mut slabs = match self.published.get(&key).filter(|_| !log.has_base) {
                     Some(before) => self.timeline.store.manifest(before).await.unwrap().slabs,
                     None => Vec::new(),
@@ -255,6 +310,12 @@ impl Cluster {
                     log.end()
                 };
                 let job = self.timeline.slabs(self.now_ms);
+                let is_inherited = |slab: &&mut Slab| slab.object.timeline != job.timeline();
+                let inherited = slabs.iter_mut().rfind(is_inherited);
+                let is_copied = inherited.is_some();
+                if let Some(slab) = inherited {
+                    *slab = copy(&self.timeline.store, slab, &job).await;
+                }
                 if from < to {
                     let mut slab = job.begin();
                     for chunk in log.chunks(from, to) {
@@ -262,6 +323,8 @@ impl Cluster {
                     }
                     let epoch = log.epoch_before(to).unwrap();
                     slabs.push(slab.finish(epoch, Bytes::new()).await.unwrap());
+                }
+                if from < to || is_copied {
                     let manifest = job.manifest(&Manifest { log: key, slabs }).await.unwrap();
                     log.unpublished = Some((manifest, log.epoch, job.deadline_ms()));
                 }
@@ -272,6 +335,7 @@ impl Cluster {
                 && self.now_ms < deadline_ms
             {
                 self.published.insert(key, manifest);
+                log.local_start = log.local_start.map(|_| manifest.end);
             }
         }
     }
@@ -373,4 +437,13 @@ impl Cluster {
         }
         heads
     }
+}
+
+async fn copy(store: &Store, slab: &Slab, to: &Slabs) -> Slab {
+    let mut writer = to.begin();
+    for block in store.footer(slab).await.unwrap().blocks {
+        let chunk = store.block(slab, &block).await.unwrap();
+        writer.put(chunk).await.unwrap();
+    }
+    writer.finish(slab.epoch, Bytes::new()).await.unwrap()
 }

@@ -52,16 +52,87 @@ async fn live(cluster: &mut Cluster, faulty: &Faulty, points: usize, seed: u64) 
             "seed {seed}"
         );
         (deleted, failed) = (deleted + count, failed + u64::from(has_failed));
-        for number in cluster.promised() {
-            let restored = cluster.restore(number).await;
-            assert_eq!(
-                restored.as_ref(),
-                Ok(&cluster.expected[&number]),
-                "seed {seed}, point {number}"
-            );
-        }
+        assert_promises(cluster, seed).await;
     }
     (deleted, failed)
+}
+
+/// Returns the number of deleted objects.
+async fn live_without_points(cluster: &mut Cluster, steps: usize, seed: u64) -> u64 {
+    let (mut sweeper, mut deleted) = (Sweeper::new(GRACE), 0);
+    for _ in 0..steps {
+        cluster.step_without_point().await;
+        let published: Vec<_> = cluster.published.values().copied().collect();
+        let (timeline, last) = (&cluster.timeline, cluster.last_point());
+        let swept = timeline.sweep_without_points(&mut sweeper, last, &published, cluster.now_ms);
+        deleted += swept.await.unwrap();
+        assert_promises(cluster, seed).await;
+    }
+    deleted
+}
+
+async fn assert_promises(cluster: &Cluster, seed: u64) {
+    cluster.assert_tiers().await;
+    for number in cluster.promised() {
+        let restored = cluster.restore(number).await;
+        assert_eq!(
+            restored.as_ref(),
+            Ok(&cluster.expected[&number]),
+            "seed {seed}, point {number}"
+        );
+    }
+}
+
+#[tokio::test]
+async fn tiered_records_and_old_points_survive_sweeps_with_and_without_a_backup() {
+    let (mut deleted, mut tiered) = ([0, 0], 0);
+    for seed in seeds() {
+        let (store, faulty) = faulty::store();
+        let mut cluster = Cluster::new(seed, store.timeline(Uuid::new_v4()));
+        cluster.has_tiers = true;
+        for count in &mut deleted {
+            *count += live_without_points(&mut cluster, 25, seed).await;
+            live(&mut cluster, &faulty, 25, seed).await;
+            tiered += cluster.assert_tiers().await;
+        }
+        let old = faulty.paths().await;
+        cluster.begin_timeline();
+        live(&mut cluster, &faulty, 25, seed).await;
+        live_without_points(&mut cluster, 10, seed).await;
+        let left = faulty.paths().await;
+        assert!(old.iter().all(|path| left.contains(path)), "seed {seed}");
+    }
+    assert!(
+        deleted[0] > 5 && deleted[1] > 5 && tiered > 0,
+        "{deleted:?}, {tiered}"
+    );
+}
+
+#[tokio::test]
+async fn verify_says_that_inherited_slabs_are_in_another_store() {
+    let (store, faulty) = faulty::store();
+    let mut cluster = Cluster::new(1, store.timeline(Uuid::new_v4()));
+    cluster.has_tiers = true;
+    while cluster.assert_tiers().await < 30 {
+        cluster.step_without_point().await;
+    }
+    let (old, paths) = (cluster.timeline.id(), faulty.paths().await);
+    cluster.begin_timeline();
+    while cluster.window.newest.is_none() {
+        cluster.step(WINDOW_MS).await;
+    }
+    let overview = cluster.timeline.overview().await.unwrap().unwrap();
+    let damage = async || cluster.timeline.verify(&overview).await.unwrap().damage;
+    assert_eq!(damage().await, []);
+    for path in &paths {
+        faulty.replace(path, None).await;
+    }
+    let (damage, remark) = (damage().await, format!("{old}, which is in another store"));
+    let has_remark = |error: &Error| error.finding().contains(&remark);
+    assert!(
+        !damage.is_empty() && damage.iter().all(has_remark),
+        "{damage:?}"
+    );
 }
 
 #[tokio::test]

@@ -12,7 +12,7 @@ use uuid::Uuid;
 use super::window;
 use crate::protocol::{Noted, Outcome, Uploaded, Want};
 use crate::settings::Schedule;
-use crate::source::Task;
+use crate::source::{Task, partitions};
 
 #[cfg(test)]
 mod tests;
@@ -49,7 +49,7 @@ struct Log {
     head: Option<Head>,
 }
 
-/// What a point takes from its writer.
+/// The values that a point takes from its writer.
 pub(super) struct Author<'a> {
     pub(super) timeline: Uuid,
     pub(super) cluster_id: &'a str,
@@ -101,6 +101,10 @@ impl<'a> Draft<'a> {
     fn note(&mut self, broker: BrokerId, position: Position, leader_epoch: Option<Epoch>) {
         let key = position.log;
         let (before, manifest) = (self.head_before(key), self.manifest(key));
+        let tier = self.image.archive.tier_of(key);
+        let Some(position) = partitions::at_cut(position, tier) else {
+            return;
+        };
         let log = self.logs.get_mut(&key);
         let Some(log) = log.filter(|_| is_owner(&self.image, key, broker, leader_epoch)) else {
             return;
@@ -111,7 +115,10 @@ impl<'a> Draft<'a> {
                 continues: false,
                 trusts_manifest: false,
             };
-            let emptied = position.clone().emptied();
+            let mut emptied = position.clone().emptied();
+            if tier.is_some() {
+                emptied.state.clear();
+            }
             Some(Head::after(None, &emptied, None, (nothing, 0), self.point))
         } else {
             let same = before.filter(|head| !head.differs(&position, manifest));
@@ -137,6 +144,7 @@ impl<'a> Draft<'a> {
                     position: position.clone(),
                     head: self.head_before(*key).cloned(),
                     manifest: self.manifest(*key),
+                    is_tiered: self.image.archive.tier_of(*key).is_some(),
                 });
             }
         }

@@ -1,60 +1,145 @@
-//! Moves the beginning of the window, and deletes the objects that no point needs any more.
+//! Moves the beginning of the window, and deletes the objects that neither a point nor the metadata need any more.
+
+use std::time::Duration;
 
 use archive::{Sweeper, Timeline};
 use machine::metadata::archive as rules;
 use machine::metadata::image::Image;
-use model::archive::{ManifestRef, NamedPoint, PointRef, Window};
+use model::archive::{LogKey, ManifestRef, NamedPoint, PointRef, Window};
 use parking_lot::Mutex;
-use tokio::time::sleep;
+use tokio::time::{Instant, timeout};
 
-use super::{Controller, Halt};
+use super::Halt;
+use super::tenure::{Tenure, is_current, kept};
 use crate::settings::{Schedule, millis};
+use crate::status::has_tiered;
 
 /// Sweeps in each grace period.
 const SWEEPS: u32 = 4;
+/// A cluster with tiered partitions renews its claim before each sweep, and at least this often.
+const CLAIM_INTERVAL_MAX: Duration = Duration::from_secs(60);
+/// A new controller waits two intervals for its first claim, and at least this long. If it runs on a copy of the disks,
+/// the original continues the chain meanwhile.
+const FIRST_CLAIM_DELAY_MIN: Duration = Duration::from_secs(5);
 
-/// Proposes the window's beginning in `oldest`. Only a window that a point has recorded is swept.
-pub(super) async fn run(
-    controller: &Controller,
-    schedule: &Schedule,
-    timeline: &Timeline,
-    oldest: &Mutex<Option<PointRef>>,
-) -> Halt {
-    let (metadata, observed) = (&controller.backups.metadata, &controller.backups.observed);
-    let mut sweeper = Sweeper::new(schedule.grace);
+/// The backup's schedule, and the proposed beginning of its window. `None` while the backup is off.
+type Points<'a> = Option<(&'a Schedule, &'a Mutex<Option<PointRef>>)>;
+
+struct Expiry<'a> {
+    tenure: &'a Tenure<'a>,
+    timeline: &'a Timeline,
+    points: Points<'a>,
+    sweeper: Sweeper,
+    first_claim_at: Instant,
+}
+
+pub(super) async fn run(tenure: &Tenure<'_>, timeline: &Timeline, points: Points<'_>) -> Halt {
+    let backups = &tenure.controller.backups;
+    let (grace, mut images) = (backups.settings.grace, backups.metadata.watch());
+    let interval = CLAIM_INTERVAL_MAX.min(grace / SWEEPS);
+    let mut expiry = Expiry {
+        tenure,
+        timeline,
+        points,
+        sweeper: Sweeper::new(grace),
+        first_claim_at: Instant::now() + FIRST_CLAIM_DELAY_MIN.max(2 * interval),
+    };
+    let (mut swept_at, mut sweep_fault) = (Instant::now(), None);
     loop {
-        sleep(schedule.grace / SWEEPS).await;
-        if let Err(unavailable) = metadata.catch_up_together().await {
-            return unavailable.into();
-        }
-        let (image, now_ms) = (metadata.image(), metadata.now_ms());
-        let kept = image.archive.timeline.as_ref();
-        let Some(kept) = kept.filter(|of| of.id == timeline.id() && !of.has_collided) else {
-            return Halt::Superseded;
-        };
-        let (Some(first), Some(last)) = (kept.window.oldest, kept.window.newest) else {
-            continue;
-        };
-        let swept = async {
-            // By the newest point's time, so that the window does not shrink while no points are taken.
-            let start_ms = last.time_ms.saturating_sub(millis(schedule.window));
-            if start_ms > first.time_ms {
-                let start = timeline.restorable_at(start_ms, first.number, last.number);
-                let start = start.await?.map(|summary| summary.point);
-                *oldest.lock() = start;
+        let is_due = swept_at.elapsed() >= grace / SWEEPS;
+        let fault = match fault_of(Box::pin(expiry.may_delete()).await) {
+            Ok(Ok(true)) if is_due => {
+                swept_at = Instant::now();
+                match fault_of(Box::pin(expiry.sweep()).await) {
+                    Ok(swept) => sweep_fault = swept.err(),
+                    Err(halt) => return halt,
+                }
+                None
             }
-            let published: Vec<ManifestRef> = image.archive.manifests.values().copied().collect();
-            timeline
-                .sweep(&mut sweeper, &needed(&image, kept), &published, now_ms)
-                .await
+            Ok(claimed) => claimed.err(),
+            Err(halt) => return halt,
         };
-        let fault = swept.await.err();
-        let fault = fault.map(|error| format!("expired objects are not deleted: {error}"));
-        if let Some(problem) = &fault {
-            tracing::warn!(problem, "the sweep of the object store has failed");
+        let fault = fault.or_else(|| sweep_fault.clone());
+        backups.observed.set_store_fault(fault);
+        let has_ended = images.wait_for(|image| !is_current(image, timeline.id()));
+        if timeout(interval, has_ended).await.is_ok() {
+            return Halt::Superseded;
         }
-        observed.set_store_fault(fault);
     }
+}
+
+/// Separates a fault of the store, after which the loop goes on, from the other reasons to halt.
+fn fault_of<T>(result: Result<T, Halt>) -> Result<Result<T, String>, Halt> {
+    match result {
+        Err(Halt::Store(error) | Halt::Damaged(error)) => {
+            let problem = format!("expired objects are not deleted: {error}");
+            tracing::warn!(problem, "the sweep of the object store has failed");
+            Ok(Err(problem))
+        }
+        other => other.map(Ok),
+    }
+}
+
+impl Expiry<'_> {
+    /// Looks for a copy of the cluster. A cluster with only a backup leaves that to its points.
+    async fn may_delete(&self) -> Result<bool, Halt> {
+        let (tenure, timeline) = (self.tenure, self.timeline);
+        let image = tenure.controller.backups.metadata.image();
+        if !has_tiered(&image) {
+            return self.points.map(|_| true).ok_or(Halt::Superseded);
+        }
+        if self.points.is_none() {
+            let last = tenure.last_point(timeline).await?;
+            let recorded = kept(&image, timeline)?.recorded;
+            // The last controller with a backup has stopped before it logged its point.
+            if let Some(last) = last.filter(|last| Some(*last) != recorded) {
+                let catalog = timeline.catalog(last.number).await?;
+                tenure.controller.record(&catalog).await?;
+            }
+        }
+        if image.archive.claim.is_some() && Instant::now() < self.first_claim_at {
+            return tenure.confirm_claim(timeline).await.map(|_| false);
+        }
+        tenure.renew_claim(timeline).await.map(|()| true)
+    }
+
+    async fn sweep(&mut self) -> Result<(), Halt> {
+        let (controller, timeline) = (self.tenure.controller, self.timeline);
+        let metadata = &controller.backups.metadata;
+        // The image must have every publication from before this time.
+        let now_ms = metadata.now_ms();
+        metadata.catch_up_together().await?;
+        let image = metadata.image();
+        let kept = kept(&image, timeline)?;
+        let published: Vec<ManifestRef> = image.archive.manifests.values().copied().collect();
+        let sweeper = &mut self.sweeper;
+        let Some((schedule, oldest)) = self.points else {
+            let manifests = image.archive.manifests.iter();
+            let deleted = manifests.filter(|(log, _)| is_of_deleted_topic(&image, **log));
+            let deleted: Vec<_> = deleted.map(|(log, of)| (*log, of.object)).collect();
+            controller.withdraw(&deleted).await?;
+            let swept = timeline.sweep_without_points(sweeper, kept.recorded, &published, now_ms);
+            return Ok(swept.await.map(drop)?);
+        };
+        // Only a window that a point has recorded is swept.
+        let (Some(first), Some(last)) = (kept.window.oldest, kept.window.newest) else {
+            return Ok(());
+        };
+        // By the newest point's time, so that the window does not shrink while no points are taken.
+        let start_ms = last.time_ms.saturating_sub(millis(schedule.window));
+        if start_ms > first.time_ms {
+            let start = timeline.restorable_at(start_ms, first.number, last.number);
+            let start = start.await?.map(|summary| summary.point);
+            *oldest.lock() = start;
+        }
+        let window = needed(&image, kept);
+        timeline.sweep(sweeper, &window, &published, now_ms).await?;
+        Ok(())
+    }
+}
+
+fn is_of_deleted_topic(image: &Image, log: LogKey) -> bool {
+    matches!(log, LogKey::Partition(at) if !image.topics.contains_key(&at.topic))
 }
 
 /// The window, with the points that running restores read.

@@ -2,8 +2,7 @@
 
 use std::time::Duration;
 
-use archive::{Catalog, Summary, Timeline, Written};
-use machine::metadata::archive::{self as rules, Request};
+use archive::{Catalog, Timeline, Written};
 use machine::metadata::image::Image;
 use model::archive::PointRef;
 use parking_lot::Mutex;
@@ -13,6 +12,7 @@ use uuid::Uuid;
 use super::attempt::Attempt;
 use super::draft::{Author, Draft};
 use super::lateness::Lateness;
+use super::tenure::{Tenure, is_current};
 use super::{Controller, Halt};
 use crate::settings::Schedule;
 
@@ -23,7 +23,6 @@ const PATIENCE: Duration = Duration::from_secs(15);
 const RETRY: (Duration, Duration) = (Duration::from_millis(50), Duration::from_secs(2));
 /// A point that is not whole is followed this soon, however long the interval is.
 const UNFINISHED_INTERVAL: Duration = Duration::from_secs(10);
-const WITHDRAWALS_MAX: usize = 1_000;
 
 pub(super) struct Writer<'a> {
     controller: &'a Controller,
@@ -51,49 +50,14 @@ enum Tried {
     Again,
 }
 
-/// Whether the store's newest point is from this cluster, and not from a copy of its disks.
-///
-/// A writer records each point before it writes the next. So the store is at most one point ahead of the metadata.
-fn is_own(timeline: &rules::Timeline, newest: &Summary) -> bool {
-    let recorded = timeline.recorded.map_or(0, |point| point.number);
-    timeline.recorded == Some(newest.point)
-        || (newest.point.number == recorded + 1 && timeline.writers.contains(&newest.writer))
-}
-
 impl<'a> Writer<'a> {
-    pub(super) async fn begin(
-        controller: &'a Controller,
-        schedule: &'a Schedule,
-        token: Uuid,
-    ) -> Result<Self, Halt> {
-        let (metadata, store) = (&controller.backups.metadata, &controller.store);
-        let fresh = Uuid::new_v4();
-        let known = metadata.image().archive.timeline.clone();
-        store
-            .probe(known.map_or(fresh, |of| of.id))
-            .await
-            .map_err(Halt::Store)?;
-        let begin = Request::Begin {
-            writer: token,
-            store: store.identity().to_owned(),
-            fresh,
-        };
-        controller.submit(begin).await?;
-        let kept = metadata.image().archive.timeline.clone();
-        let kept = kept.filter(|of| !of.has_collided).ok_or(Halt::Superseded)?;
-        let timeline = store.timeline(kept.id);
-        let recorded = kept.recorded.map_or(0, |point| point.number);
-        let newest = timeline.newest(recorded).await?;
-        let newest = newest.filter(|newest| newest.point.number >= recorded);
-        if newest.as_ref().is_some_and(|newest| !is_own(&kept, newest)) {
-            tracing::error!(timeline = %kept.id, "a copy of this cluster writes to its timeline, so the backup stops");
-            let collide = Request::Collide { timeline: kept.id };
-            controller.submit(collide).await?;
-            return Err(Halt::Superseded);
-        }
-        let catalog = match newest.map_or(recorded, |newest| newest.point.number) {
-            0 => None,
-            number => Some(timeline.catalog(number).await?),
+    pub(super) async fn begin(tenure: &Tenure<'a>, schedule: &'a Schedule) -> Result<Self, Halt> {
+        let (controller, token) = (tenure.controller, tenure.token);
+        let timeline = tenure.take_up().await?;
+        let last = tenure.last_point(&timeline).await?;
+        let catalog = match last {
+            Some(last) => Some(timeline.catalog(last.number).await?),
+            None => None,
         };
         let writer = Self {
             controller,
@@ -139,10 +103,7 @@ impl<'a> Writer<'a> {
     }
 
     fn is_current(&self, image: &Image) -> bool {
-        let timeline = image.archive.timeline.as_ref();
-        timeline.is_some_and(|of| {
-            (of.id, of.recoveries, of.has_collided) == (self.timeline.id(), image.recoveries, false)
-        })
+        is_current(image, self.timeline.id())
     }
 
     async fn take_point(&mut self, oldest: Option<PointRef>) -> Result<(), Halt> {
@@ -219,12 +180,7 @@ impl<'a> Writer<'a> {
         self.catalog = Some(Catalog::of(self.catalog.take(), finished.point));
         attempt.set_outcomes(finished.outcomes);
         self.record().await?;
-        for manifests in finished.withdrawn.chunks(WITHDRAWALS_MAX) {
-            let manifests = manifests.to_vec();
-            self.controller
-                .submit(Request::Withdraw { manifests })
-                .await?;
-        }
+        self.controller.withdraw(&finished.withdrawn).await?;
         Ok(if is_restorable {
             Tried::Written
         } else {
@@ -237,54 +193,6 @@ impl<'a> Writer<'a> {
             return Ok(());
         };
         self.controller.backups.observed.set_point(catalog);
-        let record = Request::Record {
-            timeline: self.timeline.id(),
-            point: catalog.summary.point,
-            window: catalog.window.clone(),
-        };
-        self.controller.submit(record).await
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use model::archive::Window;
-
-    use super::*;
-
-    #[test]
-    fn only_the_recorded_point_and_the_next_of_a_known_writer_are_own() {
-        let point = |number| PointRef { number, time_ms: 0 };
-        let (known, other) = (Uuid::from_u128(1), Uuid::from_u128(2));
-        let timeline = rules::Timeline {
-            id: Uuid::nil(),
-            store: String::new(),
-            began_ms: 0,
-            recoveries: 0,
-            writers: vec![known],
-            recorded: Some(point(5)),
-            window: Window::default(),
-            has_collided: false,
-        };
-        let cases = [
-            (5, other, true),
-            (6, known, true),
-            (6, other, false),
-            (7, known, false),
-        ];
-        for (number, writer, expected) in cases {
-            let newest = Summary {
-                timeline: Uuid::nil(),
-                cluster_id: String::new(),
-                point: point(number),
-                writer,
-                level: 10,
-                checkpoint: 1,
-                first_needed: 1,
-                incomplete: 0,
-                behind: 0,
-            };
-            assert_eq!(is_own(&timeline, &newest), expected, "{number} by {writer}");
-        }
+        self.controller.record(catalog).await
     }
 }

@@ -2,31 +2,36 @@
 //!
 //! A log in the store is one history. Leader epochs tell where an unclean election has replaced records, and gaps in
 //! the offsets tell where compaction has removed some. Neither is ever joined to what was uploaded before.
+//! A tiered partition is the exception: its slabs are the log, and they are never replaced.
 
 mod chunks;
-mod footer;
 mod layout;
+mod pace;
 mod resume;
 mod slabs;
 #[cfg(test)]
 mod tests;
+mod tiered;
 mod upload;
 
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use archive::{Covered, Manifest, Parcels, Position, Slabs, Store};
+use archive::{Covered, Manifest, Parcels, Position, Slabs};
 use broker_partition::backup::{Backup, Noted};
+use broker_partition::tier::Stores;
 use broker_partition::{Handle, ReadError, Roster};
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use machine::metadata::image::Image;
+use machine::metadata::tier::Tier;
 use model::archive::LogKey;
 use model::{Epoch, Offset, TopicPartition};
 use parking_lot::Mutex;
 
-pub(crate) use self::layout::{layout, layout_as};
+pub(crate) use self::layout::{Inherited, layout, layout_as};
+pub(crate) use self::tiered::Tiers;
 use super::{Consolidated, Error, Source, Task};
 
 /// The time that all new leaders together get to learn how far their predecessors had committed.
@@ -34,16 +39,16 @@ const SETTLE_TIMEOUT: Duration = Duration::from_millis(250);
 
 struct Partitions {
     backup: Arc<Backup>,
-    store: Store,
+    stores: Stores,
     /// The latest cut, and the leaders at it.
     noted: Mutex<(u64, HashMap<TopicPartition, Noted>)>,
 }
 
-/// Leaders keep the records that `store` lacks until the result is dropped.
-pub(crate) fn source(roster: Roster, store: Store) -> impl Source {
+/// Leaders keep the records that the store lacks until the result is dropped.
+pub(crate) fn source(roster: Roster, stores: Stores) -> impl Source {
     Partitions {
         backup: Arc::new(Backup::begin(roster)),
-        store,
+        stores,
         noted: Mutex::default(),
     }
 }
@@ -113,7 +118,8 @@ impl Source for Partitions {
             let job = slabs::Job {
                 log,
                 to,
-                store: &self.store,
+                stores: &self.stores,
+                pace: None,
                 producers_expire_ms: self.backup.producers_expire_ms(),
             };
             let before = before.map_or(&[][..], |before| &before.slabs);
@@ -174,7 +180,13 @@ fn is_unsettled(replica: &Handle, noted: Noted) -> bool {
 /// that a client had seen before.
 fn position(replica: &Handle, noted: Noted) -> Option<Position> {
     let committed = replica.commitment(noted.leader_epoch)?.high_watermark;
-    let end = noted.end.min(committed);
+    // Slabs have only committed records, which a new leader may not know yet.
+    let tiered = noted.tier.map_or(committed, |tier| tier.end());
+    let end = noted.end.min(committed.max(tiered));
+    let start = noted
+        .tier
+        .map_or(noted.start, |of| of.start.max(noted.start));
+    let hidden_from = noted.has_hidden.then(|| noted.start.0.to_be_bytes());
     let epoch = match end > noted.start {
         true => replica.epoch_at(Offset(end.0 - 1))?,
         false => Epoch::UNKNOWN,
@@ -183,11 +195,31 @@ fn position(replica: &Handle, noted: Noted) -> Option<Position> {
     replica.commitment(noted.leader_epoch)?;
     Some(Position {
         log: LogKey::Partition(replica.partition()),
-        start: noted.start.0,
+        start: start.0,
         end: end.0,
         epoch: epoch.0.into(),
-        state: Bytes::new(),
+        state: hidden_from.map_or_else(Bytes::new, |from| Bytes::copy_from_slice(&from)),
         has_base: noted.is_compacted,
+    })
+}
+
+/// A noted position as the metadata at the cut have it. `tier` is from these, and a leader may know of an earlier one.
+///
+/// `None` if the position ends before the slabs do. That leader has not caught up with the metadata.
+pub(crate) fn at_cut(mut position: Position, tier: Option<Tier>) -> Option<Position> {
+    let Some(tier) = tier else {
+        if partition(position.log).is_ok() {
+            position.state = Bytes::new();
+        }
+        return Some(position);
+    };
+    // The local log may begin at its end, and then has no epoch.
+    let last = tier.manifest.filter(|of| of.end == position.end);
+    (position.end >= tier.end().0).then(|| Position {
+        start: tier.start.0,
+        epoch: last.map_or(position.epoch, |of| of.epoch),
+        has_base: false,
+        ..position
     })
 }
 

@@ -15,7 +15,10 @@ pub(super) async fn status(State(api): State<Api>) -> Json<BackupStatus> {
 }
 
 pub(super) async fn begin_timeline(State(api): State<Api>) -> Result<StatusCode, Failure> {
-    require_backup(&api)?;
+    // Tiered partitions have a timeline also without a backup.
+    if api.parts.backups.store().is_none() || api.image().archive.timeline.is_none() {
+        require_backup(&api)?;
+    }
     if let Some(timeline) = api.image().archive.timeline.as_ref().map(|of| of.id) {
         let abandon = Request::Abandon { timeline };
         api.submit(Command::Archive(abandon)).await?;

@@ -82,3 +82,20 @@ MillraceBackupCollided:
   pod replaced:
     millrace_backup_collided{$main}: 0 0 1x2 | 1x3
     firing: [2, 10]
+
+MillraceTieringStalled:
+  labels: $main
+  fires:
+    millrace_tiering_stalled_seconds{$main}: 500+60x10
+    firing: [2, 10]
+  quiet:
+    millrace_tiering_stalled_seconds{$main}: 0 60 120 0 60 0x5
+  recovers:
+    millrace_tiering_stalled_seconds{$main}: 500+60x5 0x4
+    firing: [2, 5]
+  leader moves:
+    millrace_tiering_stalled_seconds{$main}: 0 0 700x2 | 700x4
+    firing: [2, 10]
+  pod replaced:
+    millrace_tiering_stalled_seconds{$main}: 0 0 700x2 | 700x3
+    firing: [2, 10]

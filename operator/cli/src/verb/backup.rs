@@ -74,7 +74,7 @@ pub(crate) async fn run(args: Args) -> Result<()> {
         Verb::Verify { store } => verify::run(&store, format).await,
         Verb::Create { name, keep, wait } => {
             let (admin, spec) = (target.admin()?, NamedBackupSpec { keep_ms: keep });
-            check_unused(&admin, &name).await?;
+            check_unused(&admin, &name, keep).await?;
             let mut backup = admin.put_named_backup(&name, &spec).await?;
             if wait {
                 backup = taken(&admin, &name).await?;
@@ -88,16 +88,21 @@ pub(crate) async fn run(args: Args) -> Result<()> {
     }
 }
 
-/// A backup that is still pending may be asked for again.
-async fn check_unused(admin: &Admin, name: &str) -> Result<()> {
-    let taken = match admin.named_backup(name).await {
-        Err(error) if error.is_not_found() => None,
-        found => found?.point,
+/// A backup that is still pending may be asked for again, but not for a shorter time.
+async fn check_unused(admin: &Admin, name: &str, keep_ms: Option<i64>) -> Result<()> {
+    let known = match admin.named_backup(name).await {
+        Err(error) if error.is_not_found() => return Ok(()),
+        found => found?,
     };
-    if let Some(at) = taken {
+    if let Some(at) = known.point {
         bail!(
             "the backup '{name}' exists with {}; delete it, or use another name",
             point(at)
+        );
+    }
+    if keep_ms.unwrap_or(i64::MAX) < known.keep_ms.unwrap_or(i64::MAX) {
+        bail!(
+            "the backup '{name}' is pending, and is to be kept for longer than that; delete it, or use another name"
         );
     }
     Ok(())
@@ -141,7 +146,7 @@ async fn delete(admin: &Admin, name: &str, consent: Consent, format: Format) -> 
 
 async fn new_timeline(admin: &Admin, consent: Consent, format: Format) -> Result<()> {
     let old = admin.backup().await?.timeline;
-    let lost = "the window of this cluster, until everything is uploaded again; the old points stay in the store, and no longer expire";
+    let lost = "the window of this cluster, until everything is uploaded again; the old points stay in the store, and no longer expire; tiered records are copied, so keep the old timeline until millrace backup status shows no inherited partition";
     let loss = async { Ok(Loss::new("begin a new timeline", lost)) };
     if !consent.required(format, loss).await? {
         return Ok(());

@@ -221,6 +221,7 @@ fn a_manifest_is_reserved_while_its_log_is_behind_and_withdrawn_with_its_topic()
         end: 3,
         epoch: 0,
         bytes: 1,
+        inherited: 0,
     };
     scene.image.archive.manifests.insert(ORDERS, manifest);
     assert_eq!(scene.take(&[]).point.body.reserved, [manifest]);
@@ -228,7 +229,7 @@ fn a_manifest_is_reserved_while_its_log_is_behind_and_withdrawn_with_its_topic()
 
     let id = TopicId(Uuid::from_u128(1));
     scene.image.apply(Command::DeleteTopic { id }, 0, 9);
-    assert_eq!(scene.take(&[]).withdrawn, [(ORDERS, object())]);
+    assert_eq!(scene.take(&[]).withdrawn, []);
     assert_eq!(scene.head(ORDERS), None);
 }
 
@@ -246,4 +247,29 @@ fn a_log_that_is_lost_during_its_first_upload_is_named_as_empty_and_stops_no_poi
         "partition orders-0 (not uploaded yet, so it is empty)"
     );
     assert_eq!(scene.head(ORDERS), None);
+}
+
+#[test]
+fn a_tiered_log_has_the_start_and_the_slabs_of_the_metadata_at_the_cut() {
+    let mut scene = Scene::new();
+    let LogKey::Partition(orders) = ORDERS else {
+        unreachable!();
+    };
+    let manifest = ManifestRef {
+        object: object(),
+        start: 0,
+        end: 6,
+        epoch: 4,
+        bytes: 1,
+        inherited: 0,
+    };
+    scene.image.archive.manifests.insert(ORDERS, manifest);
+    scene.image.archive.tiers.insert(orders, model::Offset(2));
+    assert!(scene.draft(&[(ORDERS, 5, 0)]).has_fallen_behind());
+
+    let tasks = scene.draft(&[(ORDERS, 6, 0)]).tasks();
+    let task = tasks[&BROKER].last().unwrap();
+    assert_eq!((task.position.start, task.position.epoch), (2, 4));
+    assert!(task.is_tiered);
+    assert_eq!(scene.take(&[(ORDERS, 6, 0)]).withdrawn, []);
 }

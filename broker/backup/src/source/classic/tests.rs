@@ -50,7 +50,9 @@ fn planned(bytes: u64, head: Option<Head>, manifest: Option<(i64, i64)>) -> (i64
             end,
             epoch,
             bytes: 1,
+            inherited: 0,
         }),
+        is_tiered: false,
     };
     let covered = plan(&task, &(20..90).collect(), bytes, |epoch, _| epoch == OWN);
     (covered.from, covered.continues, covered.trusts_manifest)

@@ -40,7 +40,9 @@ fn planned(
             end,
             epoch,
             bytes: 1,
+            inherited: 0,
         }),
+        is_tiered: false,
     };
     let logged = Logged {
         first_index,

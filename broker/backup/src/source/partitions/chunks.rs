@@ -11,13 +11,15 @@ use model::batch::{self, Batch};
 
 use crate::source::Error;
 
-/// What lies before the range in the store.
+/// The records that lie before the range in the store.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Preceded {
     /// The range is the whole log. It may have gaps, but must be read between two compactions.
     ByNothing,
     /// Records that were read at another time. The range must have every record that was appended to it.
     ByOlderReads,
+    /// The slabs of a tiered partition. It is not compacted now, so the gaps of an earlier policy are part of the log.
+    Tiered,
 }
 
 /// The reason why a range is not read to its end.
@@ -29,7 +31,7 @@ pub(super) enum Stop {
 
 pub(super) struct Chunks<'a> {
     log: &'a Excerpt,
-    /// What is left to read.
+    /// The offsets that are left to read.
     range: Range<Offset>,
     preceded: Preceded,
     bytes_max: usize,
@@ -71,7 +73,9 @@ impl<'a> Chunks<'a> {
         let last = batches.last();
         let to = last.map_or(self.range.end, |last| last.header.next_offset());
         match self.preceded {
-            Preceded::ByNothing if self.log.is_rewritten() => return Err(Error::Changed.into()),
+            Preceded::ByNothing | Preceded::Tiered if self.log.is_rewritten() => {
+                return Err(Error::Changed.into());
+            }
             Preceded::ByOlderReads if !is_dense(&batches, from) => {
                 self.log.found_compacted(to);
                 return Err(Stop::Compacted);

@@ -74,6 +74,26 @@ impl History {
             is_new: after_head.is_some() || task.head.as_ref().is_some_and(|of| of.end <= start),
         })
     }
+
+    /// A tiered partition's manifest is always trusted. `local_start` is that of the cut. It lies behind the slabs only
+    /// if a forced recovery has lost a manifest.
+    pub(super) fn resume_tiered(&self, task: &Task, local_start: Offset) -> Resumed {
+        let (start, end) = (task.position.start, task.position.end);
+        let tiered = task.manifest.map_or(start, |of| of.end.max(start));
+        let head = task.head.as_ref();
+        let continued = head.filter(|head| {
+            let epoch = self.epoch_before(head.end);
+            tiered < head.end && head.end <= end && epoch.is_ok_and(|of| of == head.epoch)
+        });
+        Resumed {
+            covered: Covered {
+                from: continued.map_or_else(|| tiered.max(local_start.0), |head| head.end),
+                continues: continued.is_some(),
+                trusts_manifest: true,
+            },
+            is_new: continued.is_some() || head.is_some_and(|head| head.end <= tiered),
+        }
+    }
 }
 
 #[cfg(test)]
@@ -127,7 +147,9 @@ mod tests {
                 end,
                 epoch,
                 bytes: 1,
+                inherited: 0,
             }),
+            is_tiered: false,
         }
     }
 
@@ -165,6 +187,23 @@ mod tests {
     #[test]
     fn a_log_whose_stored_part_is_deleted_goes_on_from_its_start() {
         assert_eq!(resumed(Some((7, 0)), None, 0), (10, false, false, true));
+    }
+
+    #[test]
+    fn a_tiered_log_goes_on_behind_its_slabs_without_a_local_epoch_there() {
+        let resumed = |head: End, local_start: i64| {
+            let task = task(head, Some((60, 3)));
+            let resumed = history(local_start).resume_tiered(&task, Offset(local_start));
+            let Resumed { covered: c, is_new } = resumed;
+            assert!(c.trusts_manifest);
+            (c.from, c.continues, is_new)
+        };
+        assert_eq!(resumed(None, 60), (60, false, false));
+        assert_eq!(resumed(Some((40, 1)), 60), (60, false, true));
+        assert_eq!(resumed(Some((60, 3)), 60), (60, false, true));
+        assert_eq!(resumed(Some((70, 3)), 60), (70, true, true));
+        assert_eq!(resumed(Some((70, 2)), 60), (60, false, false));
+        assert_eq!(resumed(None, 80), (80, false, false));
     }
 
     #[test]

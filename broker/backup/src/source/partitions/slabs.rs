@@ -2,26 +2,33 @@
 
 use std::ops::Range;
 
-use archive::{Slab, Slabs, Store};
+use archive::{Slab, Slabs};
 use broker_partition::backup::Excerpt;
+use broker_partition::tier::Stores;
+use broker_partition::tier::footer::Extra;
 use broker_runtime::clock;
+use futures::{StreamExt, stream};
 use machine::replica::producers::Producers;
 use model::Offset;
 use model::batch::Batch;
 use model::batch::txn::Marker;
 
 use super::chunks::{Chunks, Preceded, Stop};
-use super::footer::Extra;
+use super::pace::Pace;
 use super::resume::History;
 use crate::source::{Error, SLAB_BYTES};
 
 /// A block is read with one request. One batch may make it larger.
 const BLOCK_BYTES: usize = 4 << 20;
+/// Blocks that a copy reads at once.
+const BLOCKS_AHEAD: usize = 3;
 
 pub(super) struct Job<'a> {
     pub(super) log: Excerpt,
     pub(super) to: &'a Slabs,
-    pub(super) store: &'a Store,
+    pub(super) stores: &'a Stores,
+    /// Set for a tiered partition.
+    pub(super) pace: Option<&'a Pace>,
     pub(super) producers_expire_ms: i64,
 }
 
@@ -86,18 +93,22 @@ impl Job<'_> {
     /// Drops last slabs whose footers cannot be used. The local log still has their records.
     async fn producers_after(&self, slabs: &mut Vec<Slab>) -> Result<Producers, Error> {
         while let Some(last) = slabs.last() {
-            let extra = match self.store.footer(last).await {
-                Ok(footer) => Extra::decode(footer.extra),
-                Err(error) if error.is_damage() => None,
-                Err(error) => return Err(error.into()),
-            };
-            if let Some(extra) = extra {
-                return Ok(extra.producers);
+            if let Some(producers) = self.producers_of(last).await? {
+                return Ok(producers);
             }
             tracing::warn!(object = %last.object, "a slab is missing or damaged, and is written again");
             slabs.pop();
         }
         Ok(Producers::default())
+    }
+
+    /// `None` if the slab's footer is missing or damaged.
+    pub(super) async fn producers_of(&self, slab: &Slab) -> Result<Option<Producers>, Error> {
+        match self.stores.footer(slab).await {
+            Ok(footer) => Ok(Extra::decode(footer.extra).map(|extra| extra.producers)),
+            Err(error) if error.is_damage() => Ok(None),
+            Err(error) => Err(error.into()),
+        }
     }
 
     /// Slabs for all of a range that begins at the log's start.
@@ -120,7 +131,7 @@ impl Job<'_> {
     }
 
     /// One slab from the start of `range`. A short rest goes into it too.
-    async fn slab(
+    pub(super) async fn slab(
         &self,
         history: &History,
         range: Range<Offset>,
@@ -128,12 +139,17 @@ impl Job<'_> {
         producers: &mut Producers,
     ) -> Result<Slab, Stop> {
         let from = range.start;
-        let is_last = self.log.size_bytes(range.clone()).await? <= SLAB_BYTES + SLAB_BYTES / 2;
-        let mut chunks = Chunks::new(&self.log, range, preceded, BLOCK_BYTES);
+        let sizes = (SLAB_BYTES, BLOCK_BYTES);
+        let (slab_bytes, block_bytes) = self.pace.map_or(sizes, |pace| pace.sizes(sizes));
+        let is_last = self.log.size_bytes(range.clone()).await? <= slab_bytes + slab_bytes / 2;
+        let mut chunks = Chunks::new(&self.log, range, preceded, block_bytes);
         let mut writer = self.to.begin();
-        while !chunks.is_done() && (is_last || writer.bytes() < SLAB_BYTES) {
+        while !chunks.is_done() && (is_last || writer.bytes() < slab_bytes) {
             let (chunk, batches) = chunks.next().await?;
             observe(producers, &batches);
+            if let Some(pace) = self.pace {
+                pace.admit(chunk.bytes.len()).await;
+            }
             writer.put(chunk).await?;
         }
         let to = chunks.position();
@@ -151,6 +167,29 @@ impl Job<'_> {
         let epoch = history.epoch_before(to.0)?;
         Ok(writer.finish(epoch, extra.encode()).await?)
     }
+}
+
+/// Copies a slab with its footer into the timeline of `to`. Every block is checked.
+pub(super) async fn copy(
+    from: &Stores,
+    slab: &Slab,
+    to: &Slabs,
+    pace: &Pace,
+) -> Result<Slab, archive::Error> {
+    let footer = from.footer(slab).await?;
+    let (from, source) = (from.clone(), *slab);
+    let read = move |block: archive::Block| {
+        let from = from.clone();
+        async move { from.block(&source, &block).await }
+    };
+    let reads = stream::iter(footer.blocks).map(read);
+    let mut chunks = reads.buffered(BLOCKS_AHEAD).boxed();
+    let mut writer = to.begin();
+    while let Some(chunk) = chunks.next().await.transpose()? {
+        pace.admit(chunk.bytes.len()).await;
+        writer.put(chunk).await?;
+    }
+    writer.finish(slab.epoch, footer.extra).await
 }
 
 fn observe(producers: &mut Producers, batches: &[Batch]) {

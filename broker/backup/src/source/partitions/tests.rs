@@ -1,4 +1,5 @@
 mod rig;
+mod tiered;
 
 use broker_partition::{Acks, Append, Limit, Origin, Read};
 use broker_runtime::clock;
@@ -9,8 +10,8 @@ use model::batch::txn::{Marker, Producer};
 use model::batch::{self, Builder};
 
 use self::rig::{Broker, LOG, Rig, TOPIC};
-use super::footer::Extra;
 use super::*;
+use broker_partition::tier::footer::Extra;
 
 /// Each value of [`LARGE`] bytes fills a segment, and a tombstone goes in its second compaction.
 const COMPACTED: [(&str, &str); 4] = [

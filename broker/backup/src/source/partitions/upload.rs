@@ -20,6 +20,7 @@ pub(super) async fn upload(
         let from = Offset(covered.from);
         log.keep_from(from);
         let preceded = match from == start {
+            _ if task.is_tiered => Preceded::Tiered,
             true => Preceded::ByNothing,
             false => Preceded::ByOlderReads,
         };
@@ -37,7 +38,10 @@ pub(super) async fn upload(
 async fn plan(log: &Excerpt, task: &Task) -> Result<Covered, Error> {
     let (epochs, start) = log.epochs()?;
     let history = History { epochs, start };
-    let Resumed { covered, is_new } = history.resume(task, log.compacted_below())?;
+    let Resumed { covered, is_new } = match task.is_tiered {
+        true => history.resume_tiered(task, log.noted().start),
+        false => history.resume(task, log.compacted_below())?,
+    };
     let (from, end) = (Offset(covered.from), Offset(task.position.end));
     if is_new || log.size_bytes(from..end).await? <= FIRST_PIECES_BYTES {
         return Ok(covered);

@@ -49,6 +49,19 @@ fn summary(status: &BackupStatus) -> Table<2> {
     row("newest with every log", whole.map(with_age));
     row("as of an earlier time", behind);
     row("still uploading", incomplete);
+    let tiering = &status.tiering;
+    let (partitions, inherited) = (tiering.partitions, tiering.inherited_partitions);
+    let mebibytes = tiering.bytes.div_ceil(1 << 20);
+    let tiered = format!("{}, {mebibytes} MiB", counted(partitions, "partition"));
+    let copying = counted(inherited, "partition");
+    let copying = format!("{copying} with objects of an earlier timeline");
+    row("tiered", (partitions > 0).then_some(tiered));
+    row("inherited", (inherited > 0).then_some(copying));
+    let problem = tiering.problem.clone();
+    row(
+        "tiering problem",
+        problem.filter(|_| tiering.problem != status.problem),
+    );
     table
 }
 

@@ -70,7 +70,7 @@ pub(super) async fn run(flags: &Flags, format: Format) -> Result<()> {
     let damaged: usize = report.timelines.iter().map(|one| one.damage.len()).sum();
     ensure!(
         damaged == 0,
-        "the backup has {}; put each back from a copy of the store, or run millrace backup new-timeline to upload everything again",
+        "the backup has {}; put each back from a copy of the store, or run millrace backup new-timeline to upload again all that the brokers still have",
         counted(damaged as u64, "missing or damaged object")
     );
     let mut runs = report.timelines.iter().flat_map(|one| &one.points);

@@ -7,7 +7,8 @@ use std::time::Duration;
 
 use archive::{Body, Head, Manifest, Point, Store, Summary, Timeline};
 use broker_metadata as metadata;
-use broker_partition::{Handle, Parts, Role, Status};
+use broker_partition::tier::Stores;
+use broker_partition::{Handle, Parts, Role, Roster, Status};
 use broker_peer::{Identity, Mesh};
 use futures::TryStreamExt;
 use machine::metadata::command::{Assignment, Command, Reply};
@@ -27,7 +28,7 @@ pub(super) const PARTITION: TopicPartition = TopicPartition {
 pub(super) const LOG: LogKey = LogKey::Partition(PARTITION);
 pub(super) const TOPIC: &str = "orders";
 const THIS: BrokerId = BrokerId(1);
-const LONG: Duration = Duration::from_secs(120);
+pub(super) const LONG: Duration = Duration::from_secs(120);
 
 pub(super) struct Rig {
     pub(super) broker: Broker,
@@ -35,7 +36,7 @@ pub(super) struct Rig {
     pub(super) store: Store,
     pub(super) head: Option<Head>,
     pub(super) manifest: Option<(ManifestRef, Manifest)>,
-    metadata: metadata::Handle,
+    pub(super) metadata: metadata::Handle,
     points: u64,
 }
 
@@ -46,7 +47,7 @@ pub(super) struct Broker {
 }
 
 impl Broker {
-    async fn start(metadata: &metadata::Handle, directory: TempDir) -> Self {
+    async fn start(metadata: &metadata::Handle, directory: TempDir, stores: Stores) -> Self {
         let identity = Identity {
             broker: THIS,
             cluster_id: "test".into(),
@@ -55,6 +56,7 @@ impl Broker {
         let partitions = broker_partition::start(Parts {
             config: broker_partition::Config {
                 compact_every_ms: 10,
+                sweep_ms: 50,
                 ..Default::default()
             },
             settings: BTreeMap::new(),
@@ -62,6 +64,7 @@ impl Broker {
             left: commitlog::Shutdown::Unclean,
             metadata: metadata.clone(),
             mesh: Mesh::start(identity, Default::default(), Vec::new()),
+            stores,
             telemetry: Default::default(),
         });
         let partitions = partitions.unwrap();
@@ -75,6 +78,10 @@ impl Broker {
             partitions,
             _directory: directory,
         }
+    }
+
+    pub(super) fn roster(&self) -> Roster {
+        self.partitions.roster()
     }
 
     /// Waits for a compaction or for new settings.
@@ -116,13 +123,14 @@ impl Rig {
             configs: configs.map(|(k, v)| ((*k).into(), (*v).into())).collect(),
         };
         metadata.submit(create).await.unwrap();
-        let broker = Broker::start(&metadata, tempfile::tempdir().unwrap()).await;
         let store = Store::in_memory();
+        let stores = Stores {
+            own: Some(store.clone()),
+            parent: None,
+        };
+        let broker = Broker::start(&metadata, tempfile::tempdir().unwrap(), stores.clone()).await;
         Self {
-            source: Box::new(partitions::source(
-                broker.partitions.roster(),
-                store.clone(),
-            )),
+            source: Box::new(partitions::source(broker.roster(), stores)),
             broker,
             store,
             head: None,
@@ -137,7 +145,7 @@ impl Rig {
         assert!(!matches!(reply, Reply::Refused(_)), "{reply:?}");
     }
 
-    fn timeline(&self) -> Timeline {
+    pub(super) fn timeline(&self) -> Timeline {
         self.store.timeline(Uuid::nil())
     }
 
@@ -150,6 +158,7 @@ impl Rig {
             position: noted.pop().unwrap().0,
             head: self.head.clone(),
             manifest: self.manifest.as_ref().map(|(reference, _)| *reference),
+            is_tiered: false,
         };
         (cut, task)
     }
@@ -219,14 +228,14 @@ impl Rig {
         let directory = tempfile::tempdir().unwrap();
         let catalog = Arc::new(self.timeline().catalog(self.points).await.unwrap());
         let (config, image) = (config(directory.path()), self.metadata.image());
-        let heads = catalog.heads.clone();
+        let heads = (catalog.heads.clone(), partitions::Inherited::new());
         let mut layout = partitions::layout(directory.path(), &config, &image, heads).unwrap();
         let mut chunks = self.timeline().replay(catalog, [LOG].into());
         while let Some((log, chunk, is_from_slab)) = chunks.try_next().await.unwrap() {
             layout.take(log, chunk, is_from_slab).unwrap();
         }
         layout.finish().unwrap();
-        Broker::start(&self.metadata, directory).await
+        Broker::start(&self.metadata, directory, Stores::default()).await
     }
 }
 
