@@ -38,6 +38,7 @@ impl Broker {
             left: Shutdown::Clean,
             metadata: metadata.clone(),
             mesh: mesh.clone(),
+            stores: broker_partition::tier::Stores::default(),
             telemetry: telemetry.clone(),
         })
         .unwrap();

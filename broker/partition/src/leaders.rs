@@ -235,7 +235,27 @@ impl Leaders {
         partition: TopicPartition,
         timestamp: i64,
     ) -> Result<Offset, Gone> {
-        match self.ask(partition, Question::Time(timestamp)).await? {
+        self.search(partition, Question::Time(timestamp)).await
+    }
+
+    /// As [`Self::offset_for_time`], but downloads no tiered records. For those it answers the start of their block.
+    ///
+    /// # Errors
+    /// [`Gone`].
+    pub async fn offset_near_time(
+        &self,
+        partition: TopicPartition,
+        timestamp: i64,
+    ) -> Result<Offset, Gone> {
+        let question = match self.0.metadata.image().archive.tier(partition) {
+            Some(_) => Question::Near(timestamp),
+            None => Question::Time(timestamp),
+        };
+        self.search(partition, question).await
+    }
+
+    async fn search(&self, partition: TopicPartition, question: Question) -> Result<Offset, Gone> {
+        match self.ask(partition, question).await? {
             Answer::Found(offset) => Ok(offset),
             _ => Ok(self.ends(partition).await?.end),
         }

@@ -45,6 +45,7 @@ mod sync;
 #[cfg(test)]
 mod tests;
 mod threads;
+pub mod tier;
 mod tuning;
 
 use std::{collections::BTreeMap, path::PathBuf, sync::Arc};
@@ -90,6 +91,7 @@ pub struct Parts {
     pub left: Shutdown,
     pub metadata: metadata::Handle,
     pub mesh: Mesh,
+    pub stores: tier::Stores,
     pub telemetry: Telemetry,
 }
 
@@ -98,6 +100,7 @@ pub struct Partitions {
     roster: Roster,
     tuner: Tuner,
     drivers: Vec<Mailbox>,
+    keeper: tier::keeper::Keeper,
     /// What keeps up with the image and with the peers.
     following: Mutex<Vec<JoinHandle<()>>>,
 }
@@ -114,6 +117,7 @@ pub fn start(parts: Parts) -> std::io::Result<Partitions> {
         left,
         metadata,
         mesh,
+        stores,
         telemetry,
     } = parts;
     let runtime = runtime::Handle::current();
@@ -127,10 +131,14 @@ pub fn start(parts: Parts) -> std::io::Result<Partitions> {
     }
     let drivers: Vec<Mailbox> = (0..config.drivers).map(|_| Mailbox::default()).collect();
     let tuning = Arc::new(tuning::Tuning::new(&config));
+    let surroundings = surroundings(metadata.clone(), tuning.clone());
+    let remote = tier::Remote::new(stores, config.tier_cache_bytes_max, surroundings);
+    remote.register(&telemetry);
     let roster = Roster::new(
         Pool::giving_way("log-reader", config.readers)?,
         Pool::new(config.readers),
         backup::Host::new(drivers.clone(), tuning.clone()),
+        remote.clone(),
     );
     let metrics = metrics::Metrics::default();
     metrics.register(&telemetry, &roster, &metadata, directory.clone());
@@ -154,6 +162,7 @@ pub fn start(parts: Parts) -> std::io::Result<Partitions> {
     std::fs::create_dir_all(&logs)?;
     let file_system = Arc::new(FileSystem::holding(&logs)?);
     let tails = Arc::new(Budget::new(config.tails_bytes_max));
+    let keeper = tier::keeper::Keeper::new(this, metadata.clone(), remote.clone());
     let context = Arc::new(Context {
         this,
         watermarks: Arc::new(replica::Watermarks::load(&directory)),
@@ -165,6 +174,7 @@ pub fn start(parts: Parts) -> std::io::Result<Partitions> {
             disk: Arc::new(remover.clone()),
         },
         remover,
+        remote,
         clock: clock::Clock::start(),
         roster: roster.clone(),
         sessions,
@@ -187,6 +197,7 @@ pub fn start(parts: Parts) -> std::io::Result<Partitions> {
         cleaner: tuner.cleaner.clone(),
         scrubber: scrubber::Scrubber::start(config.scrub_bytes_per_second, metrics.clone())?,
         space,
+        keeper: keeper.clone(),
         metrics,
         inflaters: Pool::new(config.inflaters),
         room: Arc::new(Semaphore::new(
@@ -226,8 +237,16 @@ pub fn start(parts: Parts) -> std::io::Result<Partitions> {
         roster,
         tuner,
         drivers,
+        keeper,
         following: Mutex::new(following),
     })
+}
+
+fn surroundings(metadata: metadata::Handle, tuning: Arc<tuning::Tuning>) -> tier::Surroundings {
+    tier::Surroundings {
+        timeline: Box::new(move || Some(metadata.image().archive.timeline.as_ref()?.id)),
+        fetch_rate: Box::new(move || tuning.tier_rates().1),
+    }
 }
 
 impl Partitions {
@@ -255,6 +274,7 @@ impl Partitions {
         }
         // A driver that is gone has failed and closed nothing.
         let closed = futures::future::join_all(closed).await;
+        self.keeper.stop();
         closed.into_iter().all(|driver| driver == Ok(true))
     }
 }

@@ -9,7 +9,10 @@ use model::{
 };
 use replica::{AbortedIndex, epoch_end};
 
-use super::{handle::Snapshot, inflate};
+use super::{
+    handle::{Shared, Snapshot},
+    inflate,
+};
 
 /// A range to read.
 #[derive(Clone, Copy, Debug)]
@@ -114,6 +117,12 @@ pub enum ReadError {
     /// The disk gives back other bytes than were written.
     #[error("{why}")]
     Damaged { offset: Offset, why: String },
+    /// The batches are on their way from the object store. The replica's progress wakes the reader when it should ask again.
+    #[error("the records are being loaded from the object store")]
+    Loading,
+    /// The records are not deleted, but the object store does not give them.
+    #[error("{0}")]
+    Store(String),
 }
 
 /// A record found by its time.
@@ -128,13 +137,13 @@ pub struct TimedOffset {
 /// See [`super::Handle::read`]. `fetch` gets the limit and reads the log. It may leave batches in their files only if
 /// [`is_shown_as_stored`].
 pub(super) fn read(
-    reader: &Reader,
-    index: &AbortedIndex,
+    replica: &Shared,
     now: &Snapshot,
     read: &Read,
     fetch: impl FnOnce(Offset) -> Result<Fetched, commitlog::Error>,
 ) -> Result<ReadData, ReadError> {
-    let (mut data, limit) = begin(reader, now, read)?;
+    let (reader, index) = (&replica.reader, &replica.aborted);
+    let (mut data, limit) = begin(replica, now, read)?;
     if let Some(limit) = limit {
         let fetched = fetch(limit)?;
         data.files = fetched.files;
@@ -149,12 +158,12 @@ pub(super) fn read(
 
 /// See [`super::Handle::read_cached`].
 pub(super) fn read_cached(
-    reader: &Reader,
-    index: &AbortedIndex,
+    replica: &Shared,
     now: &Snapshot,
     read: &Read,
 ) -> Result<Option<ReadData>, ReadError> {
-    let (mut data, limit) = begin(reader, now, read)?;
+    let (reader, index) = (&replica.reader, &replica.aborted);
+    let (mut data, limit) = begin(replica, now, read)?;
     if let Some(limit) = limit {
         match reader.read_cached(read.offset, limit, read.max_bytes)? {
             Some(batches) => data.batches = shown(batches, now, read)?,
@@ -244,14 +253,9 @@ pub(super) fn check_epoch(now: &Snapshot, believed: Option<Epoch>) -> Result<(),
     }
 }
 
-/// Everything but the batches, and how far they may go; no limit when there are to be none.
-fn begin(
-    reader: &Reader,
-    now: &Snapshot,
-    read: &Read,
-) -> Result<(ReadData, Option<Offset>), ReadError> {
-    check_epoch(now, read.leader_epoch)?;
-    let mut data = ReadData {
+/// The answer to a read, without batches.
+pub(super) fn empty(now: &Snapshot, read: &Read, log_start: Offset) -> ReadData {
+    ReadData {
         files: Vec::new(),
         batches: Vec::new(),
         aborted: Vec::new(),
@@ -261,9 +265,30 @@ fn begin(
             Limit::LogEnd => now.high_watermark,
         },
         last_stable_offset: now.last_stable_offset,
-        log_start: reader.start_offset(),
+        log_start,
         diverging: None,
-    };
+    }
+}
+
+/// The batches of a read end at or below this offset. `end` is the log's end.
+pub(super) fn limit(now: &Snapshot, read: &Read, end: Offset) -> Offset {
+    match read.limit {
+        Limit::HighWatermark => now.readable_end,
+        Limit::LastStable => now.last_stable_offset,
+        Limit::LogEnd => end,
+    }
+}
+
+/// Everything but the batches, and how far they may go; no limit when there are to be none.
+/// An offset that only the object store has is out of the range from the local start on.
+fn begin(
+    replica: &Shared,
+    now: &Snapshot,
+    read: &Read,
+) -> Result<(ReadData, Option<Offset>), ReadError> {
+    check_epoch(now, read.leader_epoch)?;
+    let reader = &replica.reader;
+    let mut data = empty(now, read, replica.log_start());
     if let Some(epoch) = read.last_fetched_epoch {
         let known = epoch_end(reader, now.leader_epoch, epoch);
         // Newer than anything here: there is no place where the two logs can have parted.
@@ -285,20 +310,24 @@ fn begin(
             end,
         });
     }
-    let limit = match read.limit {
-        Limit::HighWatermark => now.readable_end,
-        Limit::LastStable => now.last_stable_offset,
-        Limit::LogEnd => end,
-    };
-    Ok((data, Some(limit)))
+    let start = reader.start_offset();
+    if read.offset < start {
+        return Err(ReadError::OffsetOutOfRange { start, end });
+    }
+    Ok((data, Some(limit(now, read, end))))
+}
+
+/// The first local offset that clients may see.
+fn local_start(replica: &Shared) -> Offset {
+    replica.reader.start_offset().max(replica.log_start())
 }
 
 /// The first record as new as asked.
 pub(super) fn offset_for_time(
-    reader: &Reader,
+    replica: &Shared,
     timestamp: i64,
 ) -> Result<Option<TimedOffset>, ReadError> {
-    let start = reader.start_offset();
+    let (reader, start) = (&replica.reader, local_start(replica));
     let mut from = start;
     while let Some(batch) = reader.batch_for_time_from(from, timestamp)? {
         let found = find(&batch, |r| r.timestamp >= timestamp && r.offset >= start)?;
@@ -314,10 +343,10 @@ pub(super) fn offset_for_time(
 /// The first of the records with the newest timestamp. Where delivery is delayed, of those below
 /// `waits_from`: the newest are then those of the last batch.
 pub(super) fn max_timestamp(
-    reader: &Reader,
+    replica: &Shared,
     waits_from: Option<Offset>,
 ) -> Result<Option<TimedOffset>, ReadError> {
-    let start = reader.start_offset();
+    let (reader, start) = (&replica.reader, local_start(replica));
     let Some(mut batch) = reader.newest_batch()? else {
         return max_timestamp_from(reader, start);
     };
@@ -378,7 +407,10 @@ pub fn records(batch: &Batch) -> Result<Records, ReadError> {
     Ok(Records::of_payload(batch.header, payload))
 }
 
-fn find(batch: &Batch, wanted: impl Fn(&Record) -> bool) -> Result<Option<TimedOffset>, ReadError> {
+pub(super) fn find(
+    batch: &Batch,
+    wanted: impl Fn(&Record) -> bool,
+) -> Result<Option<TimedOffset>, ReadError> {
     for record in records(batch)? {
         let record = record.map_err(|e| ReadError::Storage(e.to_string()))?;
         if wanted(&record) {

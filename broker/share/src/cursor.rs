@@ -14,6 +14,7 @@ use model::batch::{self, Batch};
 use tokio::sync::watch;
 
 use crate::hosted::Hosted;
+use crate::originals::read_patiently;
 use crate::{Error, Member, Settings, Shares};
 
 /// A read is sized by the records that the fetch wants, within these bounds.
@@ -53,6 +54,14 @@ struct Found {
     from: i64,
     batches: Vec<Batch>,
     data: ReadData,
+}
+
+/// What a read waits for.
+#[derive(Clone, Copy)]
+enum Wait {
+    /// Tiered records that are not in memory count as not available yet.
+    ForDisk,
+    ForStore,
 }
 
 impl Cursor {
@@ -104,7 +113,7 @@ impl Cursor {
         {
             return Ok(wanted);
         }
-        let Some(found) = self.read(settings, wanted).await? else {
+        let Some(found) = self.read(settings, wanted, Wait::ForDisk).await? else {
             return Ok(0);
         };
         let end = if settings.reads_committed {
@@ -150,7 +159,9 @@ impl Cursor {
             from,
             batches,
             data,
-        }) = self.read(settings, bytes.min(budget.bytes)).await?
+        }) = self
+            .read(settings, bytes.min(budget.bytes), Wait::ForDisk)
+            .await?
         else {
             return Ok(Fetched::default());
         };
@@ -220,6 +231,7 @@ impl Cursor {
         &mut self,
         settings: &Settings,
         max_bytes: usize,
+        wait: Wait,
     ) -> Result<Option<Found>, Error> {
         let progress = self.refresh()?;
         if self.hosted.status.borrow().is_stalled {
@@ -243,28 +255,24 @@ impl Cursor {
             leader_epoch: Some(self.hosted.leader_epoch),
             last_fetched_epoch: None,
         };
-        let result = match self.replica.read_cached(read).transpose() {
-            Some(result) => result,
-            None => {
-                let replica = self.replica.clone();
-                let reading = self
-                    .shares
-                    .0
-                    .roster
-                    .readers()
-                    .run(move || replica.read(read));
-                reading.await.ok_or(Error::NotLeader)?
-            }
+        let readers = self.shares.0.roster.readers();
+        let result = match wait {
+            Wait::ForDisk => self.replica.read_present(read, readers).await,
+            Wait::ForStore => Box::pin(read_patiently(&self.replica, read, readers)).await,
         };
         let mut data = match result {
             Ok(data) => data,
+            // The progress will tell when the records have arrived.
+            Err(ReadError::Loading) => return Ok(None),
             // Retention has just moved the start, and the progress will say so.
             Err(
                 ReadError::OffsetOutOfRange { .. }
                 | ReadError::Beyond { .. }
                 | ReadError::NotAvailable,
             ) => return Ok(None),
-            Err(ReadError::Storage(why) | ReadError::Damaged { why, .. }) => {
+            Err(
+                ReadError::Storage(why) | ReadError::Store(why) | ReadError::Damaged { why, .. },
+            ) => {
                 return Err(Error::Storage(why));
             }
             Err(_) => return Err(Error::NotLeader),

@@ -1,8 +1,10 @@
 //! Reads chosen records of a partition that this broker leads.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
 
-use broker_partition::{Handle, Limit, Read, ReadError};
+use broker_partition::{Handle, Limit, Pool, Read, ReadData, ReadError};
 use model::Offset;
 use model::batch::{self, Record};
 
@@ -13,6 +15,8 @@ use crate::{Error, Shares};
 const READ_BYTES: usize = 64 << 10;
 /// Bytes of batches that one call decodes. The records that it returns may keep them in memory.
 const DECODED_BYTES_MAX: usize = 4 << 20;
+/// A caller that cannot go on without tiered records waits this long for them.
+const STORE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// By offset.
 pub(crate) type Originals = BTreeMap<i64, Record>;
@@ -26,21 +30,52 @@ impl Shares {
         offsets: Vec<i64>,
         bytes_max: usize,
     ) -> Result<(usize, Originals), Error> {
-        let (replica, shares) = (replica.clone(), self.clone());
-        let reading = self
-            .0
-            .roster
-            .readers()
-            .run(move || read(&replica, &shares.0.decoded, &offsets, bytes_max));
-        reading.await.ok_or(Error::NotLeader)?
+        let (readers, offsets) = (self.0.roster.readers(), Arc::new(offsets));
+        let mut first = None;
+        loop {
+            let (handle, shares, wanted) = (replica.clone(), self.clone(), offsets.clone());
+            let given = first.take();
+            let reading =
+                readers.run(move || read(&handle, &shares.0.decoded, &wanted, bytes_max, given));
+            let (covered, found) = reading.await.ok_or(Error::NotLeader)??;
+            match offsets.first() {
+                Some(&offset) if covered == 0 => {
+                    first = Some(read_patiently(replica, read_at(offset), readers).await);
+                }
+                _ => return Ok((covered, found)),
+            }
+        }
     }
 }
 
+/// Waits for the object store. A store that takes too long is an error.
+pub(crate) async fn read_patiently(
+    replica: &Handle,
+    read: Read,
+    readers: &Pool,
+) -> Result<ReadData, ReadError> {
+    let outcome = tokio::time::timeout(STORE_TIMEOUT, replica.read_anywhere(read, readers)).await;
+    outcome.unwrap_or_else(|_| Err(ReadError::Store(ReadError::Loading.to_string())))
+}
+
+fn read_at(offset: i64) -> Read {
+    Read {
+        offset: Offset(offset),
+        max_bytes: READ_BYTES,
+        limit: Limit::HighWatermark,
+        leader_epoch: None,
+        last_fetched_epoch: None,
+    }
+}
+
+/// Stops before a tiered record that is not in memory, so it may cover no offset. `first` is the read at the first offset,
+/// if the caller has made it.
 fn read(
     replica: &Handle,
     decoded: &Decoded,
     offsets: &[i64],
     bytes_max: usize,
+    mut first: Option<Result<ReadData, ReadError>>,
 ) -> Result<(usize, Originals), Error> {
     let storage = |error: &dyn std::error::Error| Error::Storage(error.to_string());
     let (mut found, mut covered) = (Originals::new(), 0);
@@ -67,20 +102,17 @@ fn read(
             }
             continue;
         }
-        let read = Read {
-            offset: Offset(offset),
-            max_bytes: READ_BYTES,
-            limit: Limit::HighWatermark,
-            leader_epoch: None,
-            last_fetched_epoch: None,
-        };
-        let (runs, high_watermark) = match replica.read(read) {
+        let given = first.take().filter(|_| covered == 0);
+        let (runs, high_watermark) = match given.unwrap_or_else(|| replica.read(read_at(offset))) {
             Ok(data) => (data.batches, data.high_watermark),
+            Err(ReadError::Loading) => break,
             Err(ReadError::OffsetOutOfRange { start, .. }) if offset < start.0 => {
                 covered = offsets.partition_point(|offset| *offset < start.0);
                 continue;
             }
-            Err(ReadError::Storage(why) | ReadError::Damaged { why, .. }) => {
+            Err(
+                ReadError::Storage(why) | ReadError::Store(why) | ReadError::Damaged { why, .. },
+            ) => {
                 return Err(Error::Storage(why));
             }
             Err(_) => return Err(Error::NotLeader),

@@ -86,6 +86,7 @@ impl Broker {
             left: commitlog::Shutdown::Clean,
             metadata: metadata.clone(),
             mesh: mesh.clone(),
+            stores: broker_partition::tier::Stores::default(),
             telemetry: telemetry.clone(),
         })
         .unwrap();

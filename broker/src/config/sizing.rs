@@ -25,6 +25,9 @@ const MEMORY_SHARES: [(&str, u64); 8] = [
     ("millrace.transaction.bytes", 32),
 ];
 
+/// Only a broker with an object store uses this share.
+const TIERED_SHARE: (&str, u64) = ("millrace.log.tiered.cache.bytes", 16);
+
 /// Memory limit for each thread that decompresses batches: a batch may inflate to 64 MiB.
 const BYTES_PER_INFLATER: u64 = 512 << 20;
 
@@ -65,6 +68,9 @@ pub(super) fn scaled_defaults(
     let mut scaled = MEMORY_SHARES
         .map(|(key, divisor)| (key, memory / divisor))
         .to_vec();
+    if has_store(config) {
+        scaled.push((TIERED_SHARE.0, memory / TIERED_SHARE.1));
+    }
     scaled.push((
         "millrace.partition.inflaters",
         (memory / BYTES_PER_INFLATER).max(1),
@@ -145,9 +151,14 @@ fn bounds_bytes(config: &Config) -> u64 {
     let read_bytes = broker_kafka::Limits::from_config(config).read_bytes_max() as u64;
     MEMORY_SHARES
         .iter()
+        .chain(has_store(config).then_some(&TIERED_SHARE))
         .map(|(key, _)| config.setting_or(key, default_of(key)))
         .chain([read_bytes])
         .fold(config.queue.memory_bytes_max as u64, u64::saturating_add)
+}
+
+fn has_store(config: &Config) -> bool {
+    config.backup.store().is_some() || config.restore.is_some()
 }
 
 fn default_of(key: &str) -> u64 {

@@ -77,9 +77,10 @@ impl Serving {
             metadata.clone(),
         )?;
         security.register(&telemetry);
-        metadata.validate_commands(super::capacity::validate);
+        metadata.validate_commands(super::capacity::validator(config.base.clone()));
         let base = Arc::new(config.base.clone());
         let stream_defaults = config.stream_defaults();
+        let stores = broker_backup::stores(&config.backup, config.restore.as_ref())?;
         let partitions = partition::start(partition::Parts {
             config: partition::Config::of(&config),
             settings: config.settings.clone(),
@@ -87,6 +88,7 @@ impl Serving {
             left: data_dir.left(),
             metadata: metadata.clone(),
             mesh: mesh.clone(),
+            stores: stores.clone(),
             telemetry: telemetry.clone(),
         })?;
         let coordinators = Coordinators::start(
@@ -156,6 +158,7 @@ impl Serving {
         fronts.spawn(rebalancer.clone().run(Arc::clone(&base), stop.clone()));
         let backups = broker_backup::Parts {
             settings: config.backup.clone(),
+            stores,
             cluster_id: config.cluster_id.clone(),
             metadata: metadata.clone(),
             mesh: mesh.clone(),
@@ -164,10 +167,11 @@ impl Serving {
             queues: queues.clone(),
         };
         let (backups, backing_up) =
-            broker_backup::Backups::start(backups, &telemetry, stop.clone())?;
+            broker_backup::Backups::start(backups, &telemetry, stop.clone());
         fronts.spawn(backing_up);
         if let Some(store) = backups.store() {
-            fronts.spawn(restores.run_jobs(store.clone(), queues.clone(), stop.clone()));
+            let stores = (store.clone(), partitions.roster().remote().stores().clone());
+            fronts.spawn(restores.run_jobs(stores, queues.clone(), stop.clone()));
         }
         let kafka = kafka::Front::new(kafka::Parts {
             config: Arc::clone(&base),

@@ -200,6 +200,7 @@ descriptions:
   millrace.log.sync.ms: Maximum time from a write until the sync of its log starts.
   millrace.log.sync.timeout.ms: A replica whose sync takes longer leaves the ISR until the sync ends, if the ISR has enough other replicas.
   millrace.log.tail.bytes: Memory that caches the newest batches of all logs.
+  millrace.log.tiered.cache.bytes: Memory that caches tiered records and their indexes for all readers. One block of 4 MiB is kept in any case.
   millrace.management.connections.max: Maximum number of open connections to the management API. A further connection is closed without a reply.
   millrace.management.connections.per.ip.max: Maximum number of open connections to the management API from one address.
   millrace.management.idle.timeout.ms: Time limit for a client to send the headers of its next request, or to read part of a response.
@@ -259,6 +260,7 @@ defaults:
   millrace.kafka.reply.bytes: 1/16 of the memory limit, at most 256 MiB
   millrace.log.open.files: 3/5 of the limit on open files
   millrace.log.tail.bytes: 1/32 of the memory limit, at most 64 MiB
+  millrace.log.tiered.cache.bytes: 1/16 of the memory limit, at most 256 MiB
   millrace.partition.drivers: half of the processors, rounded up
   millrace.partition.inflaters: "`2`, or `1` below a memory limit of 1 GiB"
   millrace.queue.memory.bytes: 2/5 of the memory limit, or 1/5 of a limit below 1 GiB

@@ -195,7 +195,10 @@ async fn search_by_time(inner: &Inner, standings: &mut [Standing]) {
         if let Reset::ByDuration(ms) = partition.start {
             searches.push(async move {
                 let time_ms = wall_ms().saturating_sub(ms).max(0);
-                partition.offset = leaders.offset_for_time(partition.place, time_ms).await.ok();
+                partition.offset = leaders
+                    .offset_near_time(partition.place, time_ms)
+                    .await
+                    .ok();
             });
         }
     }

@@ -101,7 +101,7 @@ fn position(handle: &Handle, ask: Ask, known: Option<i64>) -> Option<Position> {
     let end = status.last_stable_offset;
     let undecided = status.undecided.filter(|_| end < status.readable_end);
     let (ms, bytes) = handle.retention();
-    let offsets = u128::try_from(status.log_end.0 - status.log_start.0).unwrap_or(0);
+    let offsets = u128::try_from(status.log_end.0 - status.local_start.0).unwrap_or(0);
     let records =
         bytes.and_then(|bytes| (u128::from(bytes) * offsets).checked_div(status.size_bytes.into()));
     let mut position = Position {
@@ -146,6 +146,10 @@ fn first_unread(handle: &Handle, mut offset: Offset, end: Offset) -> Unread {
     for _ in 0..EMPTY_MAX {
         if offset >= end {
             return Unread::Nothing;
+        }
+        // A measurement must not download records.
+        if handle.is_below_local(offset) {
+            return Unread::Written(handle.estimate_time(offset));
         }
         let read = Read {
             offset,

@@ -47,8 +47,10 @@ pub(crate) fn read(error: &ReadError) -> ErrorCode {
         }
         ReadError::FencedEpoch(_) => ErrorCode::FencedLeaderEpoch,
         ReadError::UnknownEpoch(_) => ErrorCode::UnknownLeaderEpoch,
-        ReadError::NotAvailable => ErrorCode::OffsetNotAvailable,
-        ReadError::Storage(_) | ReadError::Damaged { .. } => ErrorCode::KafkaStorageError,
+        ReadError::NotAvailable | ReadError::Loading => ErrorCode::OffsetNotAvailable,
+        ReadError::Storage(_) | ReadError::Damaged { .. } | ReadError::Store(_) => {
+            ErrorCode::KafkaStorageError
+        }
     }
 }
 

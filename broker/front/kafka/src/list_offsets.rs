@@ -1,5 +1,7 @@
 //! `ListOffsets`: where a partition begins and ends, and what was written at a time.
 
+mod tiered;
+
 use std::collections::{HashMap, HashSet};
 
 use broker_partition::{Handle, ReadError, Status, TimedOffset};
@@ -9,8 +11,9 @@ use kafka_wire::messages::list_offsets::{
 use kafka_wire::{ErrorCode, Versions};
 use model::{Epoch, Offset};
 
+use self::tiered::Searched;
 use super::dispatch::{Answer, Call, Serve};
-use super::{Front, error_code, replicas};
+use super::{error_code, replicas};
 use machine::metadata::image::Image;
 use uuid::Uuid;
 
@@ -37,15 +40,16 @@ impl Serve for Request {
         let mut asked = self.topics.iter().flat_map(|topic| &topic.partitions);
         let contact = call.front.metadata.contact();
         let response = if asked.any(is_by_time) {
+            let searched = Box::pin(Searched::of(&self, &call.front)).await;
             // Looking for a time reads indexes and batches, and may inflate one.
             let readers = call.front.roster.readers().clone();
-            match readers.run(move || answer(&self, &call)).await {
+            match readers.run(move || answer(&self, &call, &searched)).await {
                 Some(response) => response,
                 // The broker ends.
                 None => return Answer::Close,
             }
         } else {
-            answer(&self, &call)
+            answer(&self, &call, &Searched::default())
         };
         let mut found = response.topics.iter().flat_map(|topic| &topic.partitions);
         let elsewhere = found.any(|line| line.error_code == ErrorCode::NotLeaderOrFollower.code());
@@ -61,7 +65,7 @@ fn is_by_time(asked: &ListOffsetsPartition) -> bool {
     asked.timestamp >= 0 || asked.timestamp == special::MAX_TIMESTAMP.0
 }
 
-fn answer(request: &Request, call: &Call) -> Response {
+fn answer(request: &Request, call: &Call, searched: &Searched) -> Response {
     let image = call.front.metadata.image();
     let committed = request.isolation_level == READ_COMMITTED;
     let topics = request.topics.iter().map(|topic| {
@@ -83,14 +87,7 @@ fn answer(request: &Request, call: &Call) -> Response {
                     call.version,
                 );
             }
-            let found = find(
-                &call.front,
-                &image,
-                &topic.name,
-                asked,
-                committed,
-                call.version,
-            );
+            let found = find(call, &image, &topic.name, asked, committed, searched);
             line(asked.partition_index, found, call.version)
         });
         ListOffsetsTopicResponse {
@@ -108,13 +105,14 @@ fn answer(request: &Request, call: &Call) -> Response {
 type Found = Result<Option<TimedOffset>, ErrorCode>;
 
 fn find(
-    front: &Front,
+    call: &Call,
     image: &Image,
     topic: &str,
     asked: &ListOffsetsPartition,
     committed: bool,
-    version: i16,
+    searched: &Searched,
 ) -> Found {
+    let (front, version) = (&call.front, call.version);
     let replica = replicas::find(front, image, topic, Uuid::nil(), asked.partition_index)
         .map_err(|missing| missing.code)?;
     let status = replicas::leading(&replica, asked.current_leader_epoch)?;
@@ -126,17 +124,17 @@ fn find(
     match asked.timestamp {
         special::LATEST if status.watermark_settled => Ok(Some(latest(&status, committed))),
         special::LATEST => Err(not_available(version)),
-        special::EARLIEST => Ok(Some(earliest(&replica, &status))),
-        _ if supported(special::EARLIEST_LOCAL) => Ok(Some(earliest(&replica, &status))),
-        _ if supported(special::MAX_TIMESTAMP) => {
-            let found = replica.max_timestamp();
-            timed(found, &status, committed, version)
+        special::EARLIEST => Ok(Some(at(&replica, status.log_start))),
+        _ if supported(special::EARLIEST_LOCAL) => Ok(Some(at(&replica, status.local_start))),
+        _ if supported(special::LATEST_TIERED) => Ok(replica.tier().and_then(tiered::last)),
+        _ if supported(special::EARLIEST_PENDING_UPLOAD) => {
+            Ok(replica.tier().map(|tier| at(&replica, tier.end())))
         }
-        // Nothing is tiered.
-        _ if supported(special::LATEST_TIERED) => Ok(None),
-        _ if supported(special::EARLIEST_PENDING_UPLOAD) => Ok(None),
-        timestamp if timestamp >= 0 => {
-            let found = replica.offset_for_time(timestamp);
+        timestamp if timestamp >= 0 || supported(special::MAX_TIMESTAMP) => {
+            let found = match searched.get(&replica, timestamp) {
+                Some(found) => found,
+                None => search_locally(&replica, &status, timestamp, version),
+            };
             timed(found, &status, committed, version)
         }
         _ => Err(ErrorCode::UnsupportedVersion),
@@ -155,29 +153,36 @@ fn latest(status: &Status, committed: bool) -> TimedOffset {
     }
 }
 
-fn earliest(replica: &Handle, status: &Status) -> TimedOffset {
+fn at(replica: &Handle, offset: Offset) -> TimedOffset {
     TimedOffset {
-        offset: status.log_start,
+        offset,
         timestamp: -1,
-        // None before the first record.
-        epoch: replica.epoch_at(status.log_start).unwrap_or(Epoch::UNKNOWN),
+        // None before the first record, and none for a record that only the object store has.
+        epoch: replica.epoch_at(offset).unwrap_or(Epoch::UNKNOWN),
     }
+}
+
+fn search_locally(replica: &Handle, status: &Status, timestamp: i64, version: i16) -> Found {
+    // The partition has become tiered since the request came.
+    if replica.is_below_local(status.log_start) && replica.tier().is_some() {
+        return Err(not_available(version));
+    }
+    let found = match timestamp >= 0 {
+        true => replica.offset_for_time(timestamp),
+        false => replica.max_timestamp(),
+    };
+    found.map_err(|error| error_code::read(&error))
 }
 
 /// Only what consumers can fetch is found. A leader that does not know yet how far its predecessor had
 /// come does not say that there is nothing.
-fn timed(
-    found: Result<Option<TimedOffset>, ReadError>,
-    status: &Status,
-    committed: bool,
-    version: i16,
-) -> Found {
+fn timed(found: Found, status: &Status, committed: bool, version: i16) -> Found {
     let end = latest(status, committed).offset;
     match found {
         Ok(Some(found)) if found.offset < end => Ok(Some(found)),
         Ok(_) if status.watermark_settled => Ok(None),
         Ok(_) => Err(not_available(version)),
-        Err(error) => Err(error_code::read(&error)),
+        Err(code) => Err(code),
     }
 }
 

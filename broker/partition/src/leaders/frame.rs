@@ -26,6 +26,8 @@ pub(super) enum Question {
     Written,
     /// As `Trim`, answered when the in-sync replicas have deleted too, or with the failure. Of level 9.
     Delete(Offset),
+    /// As `Time`, but a tiered record is found only as exactly as its block. Of level 10.
+    Near(i64),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -74,6 +76,7 @@ const TRIM: u8 = 5;
 const PLACE: u8 = 6;
 const WRITTEN: u8 = 7;
 const DELETE: u8 = 8;
+const NEAR: u8 = 9;
 
 const AGAIN: u8 = 0;
 const APPENDED: u8 = 1;
@@ -114,6 +117,10 @@ impl Question {
                 out.put_u8(DELETE);
                 out.put_i64(before.0);
             }
+            Self::Near(timestamp) => {
+                out.put_u8(NEAR);
+                out.put_i64(*timestamp);
+            }
             Self::Time(timestamp) => {
                 out.put_u8(TIME);
                 out.put_i64(*timestamp);
@@ -135,6 +142,7 @@ impl Question {
             PLACE => Self::Place(input),
             TRIM => Self::Trim(Offset(input.try_get_i64()?)),
             DELETE => Self::Delete(Offset(input.try_get_i64()?)),
+            NEAR => Self::Near(input.try_get_i64()?),
             TIME => Self::Time(input.try_get_i64()?),
             _ => return Err(Malformed),
         };

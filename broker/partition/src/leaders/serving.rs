@@ -1,5 +1,6 @@
 //! The leader's side: answers from its replicas, to this broker and to others.
 
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -14,8 +15,10 @@ use tokio::time::timeout;
 use super::frame::{Answer, Notice, Question};
 use super::waits::Waits;
 use super::{Ends, RENEW};
+use crate::tier::Precision;
 use crate::{
-    Acks, Append, AppendError, DeleteError, Handle, Limit, Origin, Read, ReadError, Role, Roster,
+    Acks, Append, AppendError, DeleteError, Handle, Limit, Origin, Pool, Read, ReadError, Role,
+    Roster,
 };
 
 /// How long an append waits for the in-sync replicas before it is tried again. Shorter than calls wait.
@@ -23,6 +26,9 @@ const APPEND_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Who waits is told for so long; it renews that before.
 const TOLD_FOR: Duration = RENEW.saturating_add(Duration::from_secs(5));
+
+/// How long a read or a search waits for the object store before it is tried again. Shorter than calls wait.
+const STORE_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Largest answer to one read, but for a first batch that is larger.
 const READ_BYTES_MAX: usize = 4 << 20;
@@ -75,6 +81,7 @@ impl Server {
         let Some(replica) = self.roster.get(partition) else {
             return Answer::Again;
         };
+        let readers = self.roster.readers();
         match question {
             Question::Append(batch) => match self.append(&replica, batch).await {
                 Answer::Found(_) => Answer::Appended,
@@ -96,13 +103,9 @@ impl Server {
             }
             Question::Delete(before) => delete(&replica, before).await,
             Question::Time(timestamp) => {
-                let found = self
-                    .roster
-                    .readers()
-                    .run(move || time(&replica, timestamp))
-                    .await;
-                found.unwrap_or(Answer::Again)
+                time(&replica, timestamp, Precision::Record, readers).await
             }
+            Question::Near(timestamp) => time(&replica, timestamp, Precision::Block, readers).await,
         }
     }
 
@@ -120,18 +123,8 @@ impl Server {
         };
         // Callers take an empty read for the end. A new leader's high watermark may be behind its predecessor's.
         let knows_end = ends(&replica).is_some();
-        let cached = replica.read_cached(read).transpose();
-        let data = match cached {
-            Some(data) => data,
-            None => {
-                let reading = self.roster.readers().run(move || replica.read(read));
-                match reading.await {
-                    Some(data) => data,
-                    None => return Answer::Again,
-                }
-            }
-        };
-        match data {
+        let reading = pin!(replica.read_anywhere(read, self.roster.readers()));
+        match in_time(&replica, reading).await {
             Ok(data) if !knows_end && data.batches.iter().all(Bytes::is_empty) => Answer::Again,
             Ok(data) => data.without_aborted().map_or(Answer::Again, Answer::Read),
             Err(ReadError::OffsetOutOfRange { start, end }) => Answer::Ends(Ends { start, end }),
@@ -256,11 +249,24 @@ fn ends(replica: &Handle) -> Option<Ends> {
     })
 }
 
-fn time(replica: &Handle, timestamp: i64) -> Answer {
+/// Bounds the wait for the object store.
+async fn in_time<T>(
+    replica: &Handle,
+    reading: impl Future<Output = Result<T, ReadError>>,
+) -> Result<T, ReadError> {
+    if replica.tier().is_none() {
+        return reading.await;
+    }
+    let outcome = timeout(STORE_TIMEOUT, reading).await;
+    outcome.unwrap_or(Err(ReadError::Loading))
+}
+
+async fn time(replica: &Handle, timestamp: i64, precision: Precision, readers: &Pool) -> Answer {
     let Some(ends) = ends(replica) else {
         return Answer::Again;
     };
-    match replica.offset_for_time(timestamp) {
+    let searching = Box::pin(replica.search_time(timestamp, precision, readers));
+    match in_time(replica, searching).await {
         Ok(Some(found)) => Answer::Found(found.offset.min(ends.end)),
         Ok(None) => Answer::Found(ends.end),
         Err(error) => {

@@ -27,6 +27,7 @@ fn what_brokers_ask_and_answer_survives_the_way() {
         },
         Question::Ends,
         Question::Time(-1),
+        Question::Near(7),
     ];
     for question in questions {
         let decoded = Question::decode(question.encode(PLACE));

@@ -7,7 +7,7 @@ use broker_coordinator_machine::MemberId;
 use broker_coordinator_machine::share::{Acquired, Extent, Key};
 use model::batch::{Batch, Builder, Record};
 
-use super::{Budget, Cursor, Fetched, Found, extents};
+use super::{Budget, Cursor, Fetched, Found, Wait, extents};
 use crate::{Error, Member, Settings};
 
 /// The bounds of one read of further records.
@@ -135,7 +135,7 @@ impl Cursor {
         if !is_needed() {
             return Ok(false);
         }
-        let Some((read, keys)) = self.read_keys(settings).await? else {
+        let Some((read, keys)) = self.read_keys(settings, Wait::ForDisk).await? else {
             return Ok(false);
         };
         let has_read = !read.is_empty();
@@ -153,7 +153,7 @@ impl Cursor {
     ) -> Result<bool, Error> {
         let hosted = self.hosted.clone();
         let _turn = hosted.admitting.lock().await;
-        let Some((read, keys)) = self.read_keys(settings).await? else {
+        let Some((read, keys)) = self.read_keys(settings, Wait::ForStore).await? else {
             return Ok(false);
         };
         let read = read.start..read.end.min(end);
@@ -166,12 +166,13 @@ impl Cursor {
     async fn read_keys(
         &mut self,
         settings: &Settings,
+        wait: Wait,
     ) -> Result<Option<(Range<i64>, Vec<(i64, Key)>)>, Error> {
         let Some(Found {
             from,
             batches,
             data,
-        }) = self.read(settings, ADMIT_BYTES).await?
+        }) = self.read(settings, ADMIT_BYTES, wait).await?
         else {
             return Ok(None);
         };

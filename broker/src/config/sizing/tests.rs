@@ -72,6 +72,17 @@ fn memory_bounds_follow_the_limit_and_leave_a_ninth_of_it() {
 }
 
 #[test]
+fn a_store_adds_a_sixteenth_of_the_limit_for_tiered_reads() {
+    let with = |given| fitted(512 * MIB, empty(PLENTY), false, given).expect("valid");
+    let config = with("millrace.object.store.url=file:///store\n");
+    assert_eq!(
+        partition::Config::of(&config).tier_cache_bytes_max,
+        32 << 20
+    );
+    assert_eq!(bounds_bytes(&config) - bounds_bytes(&with("")), 32 * MIB);
+}
+
+#[test]
 fn open_files_of_partitions_and_queues_add_up_and_fit_the_limit_by_default() {
     let with =
         |given| open_files_bounds(&fitted(PLENTY, empty(PLENTY), false, given).expect("valid"));

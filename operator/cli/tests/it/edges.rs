@@ -92,6 +92,7 @@ const ARROWS: [(&str, &[&str]); 45] = [
         "broker-partition",
         &[
             "api",
+            "archive",
             "broker-config",
             "broker-metadata",
             "broker-peer",

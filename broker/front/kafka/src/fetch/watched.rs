@@ -33,6 +33,8 @@ pub(super) struct Failed {
     pub(super) leader: Option<(BrokerId, Epoch)>,
     /// In what epoch this broker led when it found nothing there ([`ReadError::Beyond`]).
     beyond: Option<Epoch>,
+    /// The object store has failed. The answer waits as an empty one does, or the client would ask again without a pause.
+    is_of_store: bool,
 }
 
 /// One partition of the request, and what was read of it.
@@ -73,6 +75,7 @@ impl Watched {
                     code: missing.code,
                     leader: missing.leader,
                     beyond: None,
+                    is_of_store: false,
                 }),
             ),
         };
@@ -94,6 +97,7 @@ impl Watched {
             code: ErrorCode::TopicAuthorizationFailed,
             leader: None,
             beyond: None,
+            is_of_store: false,
         });
     }
 
@@ -119,8 +123,26 @@ impl Watched {
     /// Must be answered without waiting.
     pub(super) fn is_urgent(&self) -> bool {
         match &self.outcome {
-            Ok(data) => data.diverging.is_some() || self.preferred.is_some(),
-            Err(_) => true,
+            Ok(data) => data.diverging.is_some() || self.preferred.is_some() || self.has_tiered(),
+            Err(failed) => !failed.is_of_store,
+        }
+    }
+
+    /// A read of tiered records ends with its block, so waiting for `min_bytes` would bring no more.
+    fn has_tiered(&self) -> bool {
+        let replica = self.replica.as_ref();
+        replica.is_some_and(|(replica, _)| replica.is_below_local(self.read.offset))
+            && self.bytes() > 0
+    }
+
+    /// Drops the batches, and still tells how far the partition has come.
+    fn show_status(&mut self) {
+        if let (Some((replica, _)), Ok(data)) = (&self.replica, &mut self.outcome) {
+            let status = replica.status();
+            data.clear();
+            data.high_watermark = status.readable_end;
+            data.last_stable_offset = status.last_stable_offset;
+            data.log_start = status.log_start;
         }
     }
 
@@ -131,14 +153,7 @@ impl Watched {
             return true;
         };
         if (room == 0 && !first) || self.preferred.is_some() {
-            // Still tells how far the partition has come.
-            let status = replica.status();
-            if let Ok(data) = &mut self.outcome {
-                data.clear();
-                data.high_watermark = status.readable_end;
-                data.last_stable_offset = status.last_stable_offset;
-                data.log_start = status.log_start;
-            }
+            self.show_status();
             return true;
         }
         let max_bytes = self.read.max_bytes.min(room);
@@ -157,6 +172,11 @@ impl Watched {
             },
             (Ok(()), Source::Disk) => self.reads.read(replica, asked, terms.sends_files),
         };
+        if matches!(read, Err(ReadError::Loading)) {
+            // The replica's progress wakes the poll when the block has arrived.
+            self.show_status();
+            return true;
+        }
         self.outcome = read.map_err(|error| Failed {
             code: error_code::read(&error),
             leader: match error {
@@ -167,6 +187,7 @@ impl Watched {
                 ReadError::Beyond { epoch, .. } => Some(epoch),
                 _ => None,
             },
+            is_of_store: matches!(error, ReadError::Store(_)),
         });
         if !first {
             self.bound(room);

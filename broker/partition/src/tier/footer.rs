@@ -13,19 +13,19 @@ const FORMAT: u8 = 1;
 
 /// The `extra` of a slab's footer.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Extra {
+pub struct Extra {
     /// Every transaction that begins in the slab was decided, so `aborted` is complete. Only a base may lack this.
-    pub(super) is_stable: bool,
+    pub is_stable: bool,
     /// The leader epochs of the slab, each with its first offset in it.
-    pub(super) epochs: Vec<(Epoch, Offset)>,
+    pub epochs: Vec<(Epoch, Offset)>,
     /// The aborted transactions that overlap the slab. Their markers may lie behind it.
-    pub(super) aborted: Vec<Aborted>,
+    pub aborted: Vec<Aborted>,
     /// The producers and their open transactions at the slab's end. A replica has the same bound on their number.
-    pub(super) producers: Producers,
+    pub producers: Producers,
 }
 
 impl Extra {
-    pub(super) fn encode(&self) -> Bytes {
+    pub fn encode(&self) -> Bytes {
         let count = |length: usize| u32::try_from(length).unwrap_or(u32::MAX);
         let mut out = BytesMut::new();
         out.put_u8(FORMAT);
@@ -46,7 +46,7 @@ impl Extra {
     }
 
     /// `None` for another format.
-    pub(super) fn decode(mut bytes: Bytes) -> Option<Self> {
+    pub fn decode(mut bytes: Bytes) -> Option<Self> {
         bytes.try_get_u8().ok().filter(|format| *format == FORMAT)?;
         let mut extra = Self {
             is_stable: bytes.try_get_u8().ok()? != 0,

@@ -1,0 +1,28 @@
+//! Tiered partitions: the records that only the object store has, and how readers get them.
+//!
+//! ```text
+//! Handle::read -> reading -> cache: the block is there -> piece -> batches
+//!                         -> demands => loading: manifest -> footer -> room in the cache -> block => wakes the readers
+//! ```
+
+mod cache;
+mod demands;
+pub mod footer;
+pub(crate) mod keeper;
+mod loading;
+mod memo;
+mod metrics;
+mod pace;
+mod piece;
+mod reading;
+mod remote;
+mod search;
+mod stores;
+#[cfg(test)]
+pub(crate) mod tests;
+
+pub(crate) use reading::Found;
+pub use remote::Remote;
+pub(crate) use remote::Surroundings;
+pub use search::Precision;
+pub use stores::Stores;
