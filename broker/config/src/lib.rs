@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use api::config::tiering::SYSTEM_ENABLE;
 use api::config::{Scope, Unknown, catalogue, protection};
 use machine::metadata::image::Listener;
 use model::BrokerId;
@@ -147,7 +148,7 @@ impl Config {
 
     /// Goes on with a placeholder after a problem, so the result is usable only if `problems` stays empty.
     fn build(settings: &BTreeMap<String, String>, problems: &mut Vec<Problem>) -> Self {
-        let unknown = check_keys(settings, problems);
+        let mut unknown = check_keys(settings, problems);
         let given = Settings(settings);
         let node_id = noting(problems, given.node_id()).unwrap_or(BrokerId(0));
         let listeners = noting(problems, given.listeners()).unwrap_or_default();
@@ -159,6 +160,8 @@ impl Config {
         let voters = given.voters(&sole_voter(node_id, &advertised));
         let mut settings = settings.clone();
         tiering::report_store(&mut settings);
+        // Settings that are read a second time already have the key that reports the store.
+        unknown.retain(|one| one.key != SYSTEM_ENABLE || !settings.contains_key(SYSTEM_ENABLE));
         Self {
             node_id,
             cluster_id: noting(problems, given.cluster_id()).unwrap_or_default(),

@@ -1,5 +1,9 @@
 """Every entrance obeys the rules for the settings of tiering."""
 
+import base64
+import http.client
+import json
+
 import pika
 import yaml
 from brokers import Refused, millrace
@@ -30,6 +34,17 @@ def declare(cluster, name, arguments):
         channel.queue_declare(name, durable=True, arguments={"x-queue-type": "stream"} | arguments)
 
 
+def set_policy(cluster, definition):
+    """`None` deletes the policy, which applies to the stream `plain`."""
+    connection = http.client.HTTPConnection("127.0.0.1", cluster.running().ports["MANAGEMENT"])
+    headers = {"Authorization": "Basic " + base64.b64encode(b"guest:guest").decode(), "Content-Type": "application/json"}
+    body = definition and json.dumps({"pattern": "^plain$", "definition": definition})
+    connection.request("PUT" if definition else "DELETE", "/api/policies/%2f/p", body, headers)
+    answer = connection.getresponse()
+    if answer.status >= 300:
+        raise Refused(answer.status, answer.read().decode())
+
+
 class Rules(Case):
     def with_store(self):
         cluster = self.cluster(1, self.folder().settings("millrace.object.store."))
@@ -52,8 +67,7 @@ class Rules(Case):
             self.assert_invalid("objectStore", only, admin.create_topics([NewTopic("t", 1, config={ENABLE: "true"})], validate_only=validate_only))
         self.assertRaisesRegex(Refused, "objectStore", cluster.topic, "t", 1, {ENABLE: "true"})
         self.assertRaisesRegex(pika.exceptions.ChannelClosedByBroker, "406.*objectStore", declare, cluster, "s", {"x-tiering": True})
-        policy = {"pattern": "s", "definition": {"tiering": True}}
-        self.assertRaisesRegex(Refused, "objectStore", cluster.running().http, "MANAGEMENT", "PUT", "/api/policies/%2f/p", policy)
+        self.assertRaisesRegex(Refused, "objectStore", set_policy, cluster, {"tiering": True})
         cluster.topic("t", 1, {"retention.ms": 1000, "local.retention.ms": 2000})
 
     def test_the_configs_of_a_tiered_topic_stay_valid(self):
@@ -77,9 +91,6 @@ class Rules(Case):
         def configs(topic):
             return cluster.admin("GET", f"topics/{topic}")["configs"]
 
-        def policy(method, definition=None):
-            cluster.running().http("MANAGEMENT", method, "/api/policies/%2f/p", definition and {"pattern": "^plain$", "definition": definition})
-
         declare(cluster, "own", {"x-tiering": True, "x-tiering-local-ms": 60000})
         declare(cluster, "own", {})
         self.assertEqual((configs("own")[ENABLE], configs("own")["local.retention.ms"]), ("true", "60000"))
@@ -87,10 +98,10 @@ class Rules(Case):
 
         declare(cluster, "plain", {})
         self.assertRaisesRegex(pika.exceptions.ChannelClosedByBroker, "inequivalent arg 'x-tiering'", declare, cluster, "plain", {"x-tiering": True})
-        policy("PUT", {"tiering": True})
+        set_policy(cluster, {"tiering": True})
         self.assertEqual(configs("plain")[ENABLE], "true")
-        self.assertRaisesRegex(Refused, "tiering-delete-on-disable", policy, "DELETE")
-        policy("PUT", {"tiering-delete-on-disable": True})
+        self.assertRaisesRegex(Refused, "tiering-delete-on-disable", set_policy, cluster, None)
+        set_policy(cluster, {"tiering-delete-on-disable": True})
         self.assertNotIn(ENABLE, configs("plain"))
 
     def test_check_refuses_tiering_in_a_cluster_without_a_store(self):
