@@ -23,6 +23,350 @@ metadata:
     app.kubernetes.io/instance: millrace
     app.kubernetes.io/name: millrace
     app.kubernetes.io/version: 0.3.0
+  name: backups.millrace.dev
+spec:
+  group: millrace.dev
+  names:
+    categories:
+    - millrace
+    kind: Backup
+    plural: backups
+    shortNames:
+    - mbk
+    singular: backup
+  scope: Namespaced
+  versions:
+  - additionalPrinterColumns:
+    - jsonPath: .spec.clusterRef.name
+      name: Cluster
+      type: string
+    - jsonPath: .status.point
+      name: Point
+      type: string
+    - jsonPath: .status.keepUntil
+      name: Until
+      type: string
+    - jsonPath: .status.conditions[?(@.type=="Ready")].status
+      name: Ready
+      type: string
+    - jsonPath: .status.conditions[?(@.type=="Ready")].reason
+      name: Reason
+      type: string
+    - jsonPath: .metadata.creationTimestamp
+      name: Age
+      type: date
+    - jsonPath: .status.conditions[?(@.type=="Ready")].message
+      name: Message
+      priority: 1
+      type: string
+    name: v1
+    schema:
+      openAPIV3Schema:
+        description: A named point of a cluster's backup, which is kept beyond the
+          window.
+        properties:
+          spec:
+            description: A point that is kept beyond the window of the backup. It
+              has the name of this resource.
+            properties:
+              clusterRef:
+                description: The BrokerCluster, which must be in this namespace and
+                  have spec.backup. Immutable.
+                properties:
+                  name:
+                    description: Name of the BrokerCluster.
+                    maxLength: 63
+                    minLength: 1
+                    type: string
+                  namespace:
+                    description: |-
+                      Namespace of the BrokerCluster, which must list this resource's namespace in spec.allowedNamespaces.
+                      Absent: this resource's namespace.
+                    maxLength: 63
+                    minLength: 1
+                    pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
+                    type: string
+                required:
+                - name
+                type: object
+                x-kubernetes-validations:
+                - message: clusterRef is immutable
+                  rule: self == oldSelf
+              deletionPolicy:
+                description: 'Delete: deleting this resource lets the point expire
+                  with the window. Absent: Retain.'
+                enum:
+                - Delete
+                - Retain
+                - DeleteIfEmpty
+                - DeleteIfUnused
+                - null
+                type: string
+                x-kubernetes-validations:
+                - message: the deletionPolicy of this kind is Delete or Retain
+                  rule: self in ['Delete', 'Retain']
+              keep:
+                description: 'For how long the point is kept, counted from its time.
+                  Absent: until the backup is deleted.'
+                maxLength: 32
+                pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                type: string
+                x-kubernetes-validations:
+                - message: keep must be at least 1s
+                  rule: duration(self) >= duration('1s') && duration(self) <= duration('2562047h')
+            required:
+            - clusterRef
+            type: object
+          status:
+            default:
+              observedGeneration: -1
+            description: What the operator last saw and did.
+            properties:
+              conditions:
+                items:
+                  description: Condition contains details for one aspect of the current
+                    state of this API Resource.
+                  properties:
+                    lastTransitionTime:
+                      description: lastTransitionTime is the last time the condition
+                        transitioned from one status to another. This should be when
+                        the underlying condition changed.  If that is not known, then
+                        using the time when the API field changed is acceptable.
+                      format: date-time
+                      type: string
+                    message:
+                      description: message is a human readable message indicating
+                        details about the transition. This may be an empty string.
+                      type: string
+                    observedGeneration:
+                      description: observedGeneration represents the .metadata.generation
+                        that the condition was set based upon. For instance, if .metadata.generation
+                        is currently 12, but the .status.conditions[x].observedGeneration
+                        is 9, the condition is out of date with respect to the current
+                        state of the instance.
+                      format: int64
+                      type: integer
+                    reason:
+                      description: reason contains a programmatic identifier indicating
+                        the reason for the condition's last transition. Producers
+                        of specific condition types may define expected values and
+                        meanings for this field, and whether the values are considered
+                        a guaranteed API. The value should be a CamelCase string.
+                        This field may not be empty.
+                      type: string
+                    status:
+                      description: status of the condition, one of True, False, Unknown.
+                      type: string
+                    type:
+                      description: type of condition in CamelCase or in foo.example.com/CamelCase.
+                      type: string
+                  required:
+                  - lastTransitionTime
+                  - message
+                  - reason
+                  - status
+                  - type
+                  type: object
+                type: array
+                x-kubernetes-list-map-keys:
+                - type
+                x-kubernetes-list-type: map
+              keepUntil:
+                description: When the point expires. Absent without spec.keep.
+                format: date-time
+                type: string
+              observedGeneration:
+                description: Generation of the spec that this status describes.
+                format: int64
+                type: integer
+              point:
+                description: The time of the point, rounded down to a second.
+                format: date-time
+                type: string
+              timeline:
+                description: The prefix of the store that has the point.
+                type: string
+            type: object
+        required:
+        - spec
+        title: Backup
+        type: object
+    selectableFields:
+    - jsonPath: .spec.clusterRef.name
+    served: true
+    storage: false
+    subresources:
+      status: {}
+  - additionalPrinterColumns:
+    - jsonPath: .spec.clusterRef.name
+      name: Cluster
+      type: string
+    - jsonPath: .status.point
+      name: Point
+      type: string
+    - jsonPath: .status.keepUntil
+      name: Until
+      type: string
+    - jsonPath: .status.conditions[?(@.type=="Ready")].status
+      name: Ready
+      type: string
+    - jsonPath: .status.conditions[?(@.type=="Ready")].reason
+      name: Reason
+      type: string
+    - jsonPath: .metadata.creationTimestamp
+      name: Age
+      type: date
+    - jsonPath: .status.conditions[?(@.type=="Ready")].message
+      name: Message
+      priority: 1
+      type: string
+    name: v1alpha1
+    schema:
+      openAPIV3Schema:
+        description: A named point of a cluster's backup, which is kept beyond the
+          window.
+        properties:
+          spec:
+            description: A point that is kept beyond the window of the backup. It
+              has the name of this resource.
+            properties:
+              clusterRef:
+                description: The BrokerCluster, which must be in this namespace and
+                  have spec.backup. Immutable.
+                properties:
+                  name:
+                    description: Name of the BrokerCluster.
+                    maxLength: 63
+                    minLength: 1
+                    type: string
+                  namespace:
+                    description: |-
+                      Namespace of the BrokerCluster, which must list this resource's namespace in spec.allowedNamespaces.
+                      Absent: this resource's namespace.
+                    maxLength: 63
+                    minLength: 1
+                    pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
+                    type: string
+                required:
+                - name
+                type: object
+                x-kubernetes-validations:
+                - message: clusterRef is immutable
+                  rule: self == oldSelf
+              deletionPolicy:
+                description: 'Delete: deleting this resource lets the point expire
+                  with the window. Absent: Retain.'
+                enum:
+                - Delete
+                - Retain
+                - DeleteIfEmpty
+                - DeleteIfUnused
+                - null
+                type: string
+                x-kubernetes-validations:
+                - message: the deletionPolicy of this kind is Delete or Retain
+                  rule: self in ['Delete', 'Retain']
+              keep:
+                description: 'For how long the point is kept, counted from its time.
+                  Absent: until the backup is deleted.'
+                maxLength: 32
+                pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                type: string
+                x-kubernetes-validations:
+                - message: keep must be at least 1s
+                  rule: duration(self) >= duration('1s') && duration(self) <= duration('2562047h')
+            required:
+            - clusterRef
+            type: object
+          status:
+            default:
+              observedGeneration: -1
+            description: What the operator last saw and did.
+            properties:
+              conditions:
+                items:
+                  description: Condition contains details for one aspect of the current
+                    state of this API Resource.
+                  properties:
+                    lastTransitionTime:
+                      description: lastTransitionTime is the last time the condition
+                        transitioned from one status to another. This should be when
+                        the underlying condition changed.  If that is not known, then
+                        using the time when the API field changed is acceptable.
+                      format: date-time
+                      type: string
+                    message:
+                      description: message is a human readable message indicating
+                        details about the transition. This may be an empty string.
+                      type: string
+                    observedGeneration:
+                      description: observedGeneration represents the .metadata.generation
+                        that the condition was set based upon. For instance, if .metadata.generation
+                        is currently 12, but the .status.conditions[x].observedGeneration
+                        is 9, the condition is out of date with respect to the current
+                        state of the instance.
+                      format: int64
+                      type: integer
+                    reason:
+                      description: reason contains a programmatic identifier indicating
+                        the reason for the condition's last transition. Producers
+                        of specific condition types may define expected values and
+                        meanings for this field, and whether the values are considered
+                        a guaranteed API. The value should be a CamelCase string.
+                        This field may not be empty.
+                      type: string
+                    status:
+                      description: status of the condition, one of True, False, Unknown.
+                      type: string
+                    type:
+                      description: type of condition in CamelCase or in foo.example.com/CamelCase.
+                      type: string
+                  required:
+                  - lastTransitionTime
+                  - message
+                  - reason
+                  - status
+                  - type
+                  type: object
+                type: array
+                x-kubernetes-list-map-keys:
+                - type
+                x-kubernetes-list-type: map
+              keepUntil:
+                description: When the point expires. Absent without spec.keep.
+                format: date-time
+                type: string
+              observedGeneration:
+                description: Generation of the spec that this status describes.
+                format: int64
+                type: integer
+              point:
+                description: The time of the point, rounded down to a second.
+                format: date-time
+                type: string
+              timeline:
+                description: The prefix of the store that has the point.
+                type: string
+            type: object
+        required:
+        - spec
+        title: Backup
+        type: object
+    selectableFields:
+    - jsonPath: .spec.clusterRef.name
+    served: true
+    storage: true
+    subresources:
+      status: {}
+---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  labels:
+    app.kubernetes.io/component: operator
+    app.kubernetes.io/instance: millrace
+    app.kubernetes.io/name: millrace
+    app.kubernetes.io/version: 0.3.0
   name: brokerclusters.millrace.dev
 spec:
   group: millrace.dev
@@ -895,8 +1239,8 @@ spec:
                 maxProperties: 32
                 type: object
               objectStore:
-                description: The bucket that the backup writes to, and that restores
-                  of a topic or a queue read.
+                description: The bucket for the backup and for tiered records. Its
+                  url and endpoint stay in force while a partition is tiered.
                 properties:
                   caSecretName:
                     description: Secret of this namespace whose ca.crt verifies the
@@ -4832,7 +5176,7 @@ spec:
             || (has(oldSelf.status) && has(oldSelf.status.storage) && !quantity(string(self.spec.storage.size)).isLessThan(quantity(string(oldSelf.status.storage.size))))'
         - fieldPath: .spec.restore
           message: 'restore is only for a new cluster, and cannot change once that
-            serves: create another BrokerCluster, or use millrace restore topic'
+            serves: create another BrokerCluster, or use a Restore'
           rule: '!has(self.spec.restore) || (has(oldSelf.spec.restore) && self.spec.restore
             == oldSelf.spec.restore) || ((has(oldSelf.status) && has(oldSelf.status.restore))
             ? oldSelf.status.restore.phase in [''Preparing'', ''Copying''] : has(oldSelf.spec.restore))'
@@ -7641,7 +7985,7 @@ spec:
             || (has(oldSelf.status) && has(oldSelf.status.storage) && !quantity(string(self.spec.storage.size)).isLessThan(quantity(string(oldSelf.status.storage.size))))'
         - fieldPath: .spec.restore
           message: 'restore is only for a new cluster, and cannot change once that
-            serves: create another BrokerCluster, or use millrace restore topic'
+            serves: create another BrokerCluster, or use a Restore'
           rule: '!has(self.spec.restore) || (has(oldSelf.spec.restore) && self.spec.restore
             == oldSelf.spec.restore) || ((has(oldSelf.status) && has(oldSelf.status.restore))
             ? oldSelf.status.restore.phase in [''Preparing'', ''Copying''] : has(oldSelf.spec.restore))'
@@ -11151,7 +11495,7 @@ spec:
                   x-kubernetes-preserve-unknown-fields: true
                 description: |-
                   Other queue arguments by their AMQP names: strings, numbers, booleans, lists or tables. Only x-expires,
-                  x-max-length-bytes, x-overflow and x-dead-letter-strategy can change.
+                  x-max-length-bytes, x-overflow, x-dead-letter-strategy and x-tiering* can change.
                 maxProperties: 64
                 type: object
               clusterRef:
@@ -11329,6 +11673,35 @@ spec:
                 description: One consumer gets all messages, and the next takes over
                   when it leaves. Immutable.
                 type: boolean
+              tiering:
+                description: |-
+                  Keeps older messages in the cluster's objectStore. Stream only. Its removal is refused until arguments has
+                  x-tiering-delete-on-disable: true, which deletes the messages that are only there.
+                properties:
+                  localBytes:
+                    description: |-
+                      Bytes of each partition that stay on the brokers (local.retention.bytes). Absent: the cluster's default, or else
+                      the whole retention.
+                    maxLength: 32
+                    pattern: ^([0-9]{1,15}(\.[0-9]{1,9})?(Ki|k)?|[0-7]?[0-9]{1,12}(\.[0-9]{1,9})?Mi?|[0-7]?[0-9]{1,9}(\.[0-9]{1,9})?Gi?|[0-7]?[0-9]{1,6}(\.[0-9]{1,9})?Ti?|[0-7]?[0-9]{1,3}(\.[0-9]{1,9})?Pi?)$
+                    x-kubernetes-int-or-string: true
+                    x-kubernetes-validations:
+                    - message: tiering.localBytes must be above 0, like 1048576, 500M
+                        or 10Gi
+                      rule: quantity(string(self)).isGreaterThan(quantity('0'))
+                  localTime:
+                    description: |-
+                      Time for which records stay on the brokers (local.retention.ms). Absent: the cluster's default, or else the
+                      whole retention.
+                    maxLength: 32
+                    pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                    type: string
+                    x-kubernetes-validations:
+                    - message: tiering.localTime must be at least 1s and below 292
+                        years, like 90s, 6h or 1h30m
+                      rule: duration(self) >= duration('1s') && duration(self) <=
+                        duration('2562047h')
+                type: object
               type:
                 default: Quorum
                 description: |-
@@ -11448,6 +11821,13 @@ spec:
               message: state either spec.schema or the arguments x-schema-*
               rule: '!(has(self.schema)) || !has(dyn(self).arguments) || ![''x-schema-check'',
                 ''x-schema-mode'', ''x-schema-subject''].exists(k, optional.of(dyn(self).arguments)[k].hasValue())'
+            - fieldPath: .tiering
+              message: tiering needs type Stream
+              rule: self.type == 'Stream' || !has(self.tiering)
+            - fieldPath: .arguments
+              message: state either spec.tiering or the arguments x-tiering and x-tiering-local-*
+              rule: '!(has(self.tiering)) || !has(dyn(self).arguments) || ![''x-tiering'',
+                ''x-tiering-local-ms'', ''x-tiering-local-bytes''].exists(k, optional.of(dyn(self).arguments)[k].hasValue())'
             - fieldPath: .arguments
               message: type, deadLetter, deliveryLimit, maxLength and messageTtl are
                 fields of their own
@@ -11672,7 +12052,7 @@ spec:
                   x-kubernetes-preserve-unknown-fields: true
                 description: |-
                   Other queue arguments by their AMQP names: strings, numbers, booleans, lists or tables. Only x-expires,
-                  x-max-length-bytes, x-overflow and x-dead-letter-strategy can change.
+                  x-max-length-bytes, x-overflow, x-dead-letter-strategy and x-tiering* can change.
                 maxProperties: 64
                 type: object
               clusterRef:
@@ -11850,6 +12230,35 @@ spec:
                 description: One consumer gets all messages, and the next takes over
                   when it leaves. Immutable.
                 type: boolean
+              tiering:
+                description: |-
+                  Keeps older messages in the cluster's objectStore. Stream only. Its removal is refused until arguments has
+                  x-tiering-delete-on-disable: true, which deletes the messages that are only there.
+                properties:
+                  localBytes:
+                    description: |-
+                      Bytes of each partition that stay on the brokers (local.retention.bytes). Absent: the cluster's default, or else
+                      the whole retention.
+                    maxLength: 32
+                    pattern: ^([0-9]{1,15}(\.[0-9]{1,9})?(Ki|k)?|[0-7]?[0-9]{1,12}(\.[0-9]{1,9})?Mi?|[0-7]?[0-9]{1,9}(\.[0-9]{1,9})?Gi?|[0-7]?[0-9]{1,6}(\.[0-9]{1,9})?Ti?|[0-7]?[0-9]{1,3}(\.[0-9]{1,9})?Pi?)$
+                    x-kubernetes-int-or-string: true
+                    x-kubernetes-validations:
+                    - message: tiering.localBytes must be above 0, like 1048576, 500M
+                        or 10Gi
+                      rule: quantity(string(self)).isGreaterThan(quantity('0'))
+                  localTime:
+                    description: |-
+                      Time for which records stay on the brokers (local.retention.ms). Absent: the cluster's default, or else the
+                      whole retention.
+                    maxLength: 32
+                    pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                    type: string
+                    x-kubernetes-validations:
+                    - message: tiering.localTime must be at least 1s and below 292
+                        years, like 90s, 6h or 1h30m
+                      rule: duration(self) >= duration('1s') && duration(self) <=
+                        duration('2562047h')
+                type: object
               type:
                 default: Quorum
                 description: |-
@@ -11969,6 +12378,13 @@ spec:
               message: state either spec.schema or the arguments x-schema-*
               rule: '!(has(self.schema)) || !has(dyn(self).arguments) || ![''x-schema-check'',
                 ''x-schema-mode'', ''x-schema-subject''].exists(k, optional.of(dyn(self).arguments)[k].hasValue())'
+            - fieldPath: .tiering
+              message: tiering needs type Stream
+              rule: self.type == 'Stream' || !has(self.tiering)
+            - fieldPath: .arguments
+              message: state either spec.tiering or the arguments x-tiering and x-tiering-local-*
+              rule: '!(has(self.tiering)) || !has(dyn(self).arguments) || ![''x-tiering'',
+                ''x-tiering-local-ms'', ''x-tiering-local-bytes''].exists(k, optional.of(dyn(self).arguments)[k].hasValue())'
             - fieldPath: .arguments
               message: type, deadLetter, deliveryLimit, maxLength and messageTtl are
                 fields of their own
@@ -12102,6 +12518,558 @@ spec:
         required:
         - spec
         title: Queue
+        type: object
+    selectableFields:
+    - jsonPath: .spec.clusterRef.name
+    served: true
+    storage: true
+    subresources:
+      status: {}
+---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  labels:
+    app.kubernetes.io/component: operator
+    app.kubernetes.io/instance: millrace
+    app.kubernetes.io/name: millrace
+    app.kubernetes.io/version: 0.3.0
+  name: restores.millrace.dev
+spec:
+  group: millrace.dev
+  names:
+    categories:
+    - millrace
+    kind: Restore
+    plural: restores
+    shortNames:
+    - mrs
+    singular: restore
+  scope: Namespaced
+  versions:
+  - additionalPrinterColumns:
+    - jsonPath: .spec.clusterRef.name
+      name: Cluster
+      type: string
+    - jsonPath: .status.phase
+      name: Phase
+      type: string
+    - jsonPath: .status.percent
+      name: Percent
+      type: integer
+    - jsonPath: .status.point
+      name: Point
+      type: string
+    - jsonPath: .status.conditions[?(@.type=="Ready")].status
+      name: Ready
+      type: string
+    - jsonPath: .status.conditions[?(@.type=="Ready")].reason
+      name: Reason
+      type: string
+    - jsonPath: .metadata.creationTimestamp
+      name: Age
+      type: date
+    - jsonPath: .status.conditions[?(@.type=="Ready")].message
+      name: Message
+      priority: 1
+      type: string
+    name: v1
+    schema:
+      openAPIV3Schema:
+        description: Restores one topic or one queue from the cluster's backup as
+          a new object. It runs once, and overwrites nothing.
+        properties:
+          spec:
+            description: The object and the point. Only dryRun can change.
+            properties:
+              backup:
+                description: The name of a Backup, or of another named backup.
+                maxLength: 253
+                pattern: ^[a-zA-Z0-9._/-]+$
+                type: string
+              clusterRef:
+                description: The BrokerCluster whose store is read, and which gets
+                  the new object. Immutable.
+                properties:
+                  name:
+                    description: Name of the BrokerCluster.
+                    maxLength: 63
+                    minLength: 1
+                    type: string
+                  namespace:
+                    description: |-
+                      Namespace of the BrokerCluster, which must list this resource's namespace in spec.allowedNamespaces.
+                      Absent: this resource's namespace.
+                    maxLength: 63
+                    minLength: 1
+                    pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
+                    type: string
+                required:
+                - name
+                type: object
+                x-kubernetes-validations:
+                - message: clusterRef is immutable
+                  rule: self == oldSelf
+              dryRun:
+                default: false
+                description: With true, the status shows the point and the size, and
+                  nothing is restored. A change to false starts the restore.
+                type: boolean
+                x-kubernetes-validations:
+                - message: 'a restore cannot become a dry run: delete it to cancel
+                    it'
+                  rule: oldSelf || !self
+              queue:
+                description: The queue or the stream to restore.
+                properties:
+                  as:
+                    description: The name of the new queue. It may equal name if that
+                      queue is gone.
+                    maxLength: 255
+                    minLength: 1
+                    type: string
+                    x-kubernetes-validations:
+                    - message: names that begin with 'amq.' belong to the broker
+                      rule: '!self.startsWith(''amq.'')'
+                  name:
+                    description: The queue's name at the point.
+                    maxLength: 255
+                    minLength: 1
+                    type: string
+                  vhost:
+                    default: /
+                    description: The virtual host of both queues.
+                    maxLength: 255
+                    minLength: 1
+                    type: string
+                required:
+                - as
+                - name
+                type: object
+              time:
+                description: The newest point at or before this time.
+                format: date-time
+                type: string
+              timeline:
+                description: Another timeline of the cluster's store, such as that
+                  of the cluster which this one was restored from.
+                maxLength: 36
+                pattern: ^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$
+                type: string
+              topic:
+                description: The topic to restore.
+                properties:
+                  as:
+                    description: The name of the new topic. It may equal name if that
+                      topic is gone.
+                    maxLength: 249
+                    minLength: 1
+                    pattern: ^[a-zA-Z0-9._-]+$
+                    type: string
+                    x-kubernetes-validations:
+                    - message: a topic cannot be named '.' or '..'
+                      rule: self != '.' && self != '..'
+                    - message: names that begin with '__' belong to the cluster
+                      rule: '!self.startsWith(''__'')'
+                  name:
+                    description: The topic's name at the point.
+                    maxLength: 249
+                    minLength: 1
+                    pattern: ^[a-zA-Z0-9._-]+$
+                    type: string
+                required:
+                - as
+                - name
+                type: object
+            required:
+            - clusterRef
+            type: object
+            x-kubernetes-validations:
+            - message: give either topic or queue
+              rule: has(self.topic) != has(self.queue)
+            - message: give either time or backup
+              rule: has(self.time) != has(self.backup)
+            - message: 'the object and the point are immutable: create another Restore'
+              rule: has(self.topic) == has(oldSelf.topic) && (!has(self.topic) ||
+                self.topic == oldSelf.topic) && has(self.queue) == has(oldSelf.queue)
+                && (!has(self.queue) || self.queue == oldSelf.queue) && has(self.time)
+                == has(oldSelf.time) && (!has(self.time) || self.time == oldSelf.time)
+                && has(self.backup) == has(oldSelf.backup) && (!has(self.backup) ||
+                self.backup == oldSelf.backup) && has(self.timeline) == has(oldSelf.timeline)
+                && (!has(self.timeline) || self.timeline == oldSelf.timeline)
+          status:
+            default:
+              observedGeneration: -1
+            description: What the operator last saw and did.
+            properties:
+              bytes:
+                description: The size of one replica. For a quorum queue it is the
+                  size of its shard.
+                format: int64
+                type: integer
+              conditions:
+                items:
+                  description: Condition contains details for one aspect of the current
+                    state of this API Resource.
+                  properties:
+                    lastTransitionTime:
+                      description: lastTransitionTime is the last time the condition
+                        transitioned from one status to another. This should be when
+                        the underlying condition changed.  If that is not known, then
+                        using the time when the API field changed is acceptable.
+                      format: date-time
+                      type: string
+                    message:
+                      description: message is a human readable message indicating
+                        details about the transition. This may be an empty string.
+                      type: string
+                    observedGeneration:
+                      description: observedGeneration represents the .metadata.generation
+                        that the condition was set based upon. For instance, if .metadata.generation
+                        is currently 12, but the .status.conditions[x].observedGeneration
+                        is 9, the condition is out of date with respect to the current
+                        state of the instance.
+                      format: int64
+                      type: integer
+                    reason:
+                      description: reason contains a programmatic identifier indicating
+                        the reason for the condition's last transition. Producers
+                        of specific condition types may define expected values and
+                        meanings for this field, and whether the values are considered
+                        a guaranteed API. The value should be a CamelCase string.
+                        This field may not be empty.
+                      type: string
+                    status:
+                      description: status of the condition, one of True, False, Unknown.
+                      type: string
+                    type:
+                      description: type of condition in CamelCase or in foo.example.com/CamelCase.
+                      type: string
+                  required:
+                  - lastTransitionTime
+                  - message
+                  - reason
+                  - status
+                  - type
+                  type: object
+                type: array
+                x-kubernetes-list-map-keys:
+                - type
+                x-kubernetes-list-type: map
+              endTime:
+                description: When the brokers ended.
+                format: date-time
+                type: string
+              leftOut:
+                description: Configs and arguments that the new object lacks, because
+                  they would drop its data or tie it to other objects.
+                items:
+                  type: string
+                type: array
+              messages:
+                description: The number of messages that a completed restore has put
+                  into a queue.
+                format: int64
+                type: integer
+              observedGeneration:
+                description: Generation of the spec that this status describes.
+                format: int64
+                type: integer
+              percent:
+                description: The part of bytes that is restored.
+                format: int32
+                type: integer
+              phase:
+                description: Absent until the brokers accept the restore. Completed,
+                  Failed and Cancelled are final.
+                enum:
+                - Planned
+                - Running
+                - Completed
+                - Failed
+                - Cancelled
+                - null
+                type: string
+              point:
+                description: The time of the point, rounded down to a second.
+                format: date-time
+                type: string
+              startTime:
+                description: When the brokers began.
+                format: date-time
+                type: string
+              timeline:
+                description: The prefix of the store that has the point.
+                type: string
+            type: object
+        required:
+        - spec
+        title: Restore
+        type: object
+    selectableFields:
+    - jsonPath: .spec.clusterRef.name
+    served: true
+    storage: false
+    subresources:
+      status: {}
+  - additionalPrinterColumns:
+    - jsonPath: .spec.clusterRef.name
+      name: Cluster
+      type: string
+    - jsonPath: .status.phase
+      name: Phase
+      type: string
+    - jsonPath: .status.percent
+      name: Percent
+      type: integer
+    - jsonPath: .status.point
+      name: Point
+      type: string
+    - jsonPath: .status.conditions[?(@.type=="Ready")].status
+      name: Ready
+      type: string
+    - jsonPath: .status.conditions[?(@.type=="Ready")].reason
+      name: Reason
+      type: string
+    - jsonPath: .metadata.creationTimestamp
+      name: Age
+      type: date
+    - jsonPath: .status.conditions[?(@.type=="Ready")].message
+      name: Message
+      priority: 1
+      type: string
+    name: v1alpha1
+    schema:
+      openAPIV3Schema:
+        description: Restores one topic or one queue from the cluster's backup as
+          a new object. It runs once, and overwrites nothing.
+        properties:
+          spec:
+            description: The object and the point. Only dryRun can change.
+            properties:
+              backup:
+                description: The name of a Backup, or of another named backup.
+                maxLength: 253
+                pattern: ^[a-zA-Z0-9._/-]+$
+                type: string
+              clusterRef:
+                description: The BrokerCluster whose store is read, and which gets
+                  the new object. Immutable.
+                properties:
+                  name:
+                    description: Name of the BrokerCluster.
+                    maxLength: 63
+                    minLength: 1
+                    type: string
+                  namespace:
+                    description: |-
+                      Namespace of the BrokerCluster, which must list this resource's namespace in spec.allowedNamespaces.
+                      Absent: this resource's namespace.
+                    maxLength: 63
+                    minLength: 1
+                    pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
+                    type: string
+                required:
+                - name
+                type: object
+                x-kubernetes-validations:
+                - message: clusterRef is immutable
+                  rule: self == oldSelf
+              dryRun:
+                default: false
+                description: With true, the status shows the point and the size, and
+                  nothing is restored. A change to false starts the restore.
+                type: boolean
+                x-kubernetes-validations:
+                - message: 'a restore cannot become a dry run: delete it to cancel
+                    it'
+                  rule: oldSelf || !self
+              queue:
+                description: The queue or the stream to restore.
+                properties:
+                  as:
+                    description: The name of the new queue. It may equal name if that
+                      queue is gone.
+                    maxLength: 255
+                    minLength: 1
+                    type: string
+                    x-kubernetes-validations:
+                    - message: names that begin with 'amq.' belong to the broker
+                      rule: '!self.startsWith(''amq.'')'
+                  name:
+                    description: The queue's name at the point.
+                    maxLength: 255
+                    minLength: 1
+                    type: string
+                  vhost:
+                    default: /
+                    description: The virtual host of both queues.
+                    maxLength: 255
+                    minLength: 1
+                    type: string
+                required:
+                - as
+                - name
+                type: object
+              time:
+                description: The newest point at or before this time.
+                format: date-time
+                type: string
+              timeline:
+                description: Another timeline of the cluster's store, such as that
+                  of the cluster which this one was restored from.
+                maxLength: 36
+                pattern: ^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$
+                type: string
+              topic:
+                description: The topic to restore.
+                properties:
+                  as:
+                    description: The name of the new topic. It may equal name if that
+                      topic is gone.
+                    maxLength: 249
+                    minLength: 1
+                    pattern: ^[a-zA-Z0-9._-]+$
+                    type: string
+                    x-kubernetes-validations:
+                    - message: a topic cannot be named '.' or '..'
+                      rule: self != '.' && self != '..'
+                    - message: names that begin with '__' belong to the cluster
+                      rule: '!self.startsWith(''__'')'
+                  name:
+                    description: The topic's name at the point.
+                    maxLength: 249
+                    minLength: 1
+                    pattern: ^[a-zA-Z0-9._-]+$
+                    type: string
+                required:
+                - as
+                - name
+                type: object
+            required:
+            - clusterRef
+            type: object
+            x-kubernetes-validations:
+            - message: give either topic or queue
+              rule: has(self.topic) != has(self.queue)
+            - message: give either time or backup
+              rule: has(self.time) != has(self.backup)
+            - message: 'the object and the point are immutable: create another Restore'
+              rule: has(self.topic) == has(oldSelf.topic) && (!has(self.topic) ||
+                self.topic == oldSelf.topic) && has(self.queue) == has(oldSelf.queue)
+                && (!has(self.queue) || self.queue == oldSelf.queue) && has(self.time)
+                == has(oldSelf.time) && (!has(self.time) || self.time == oldSelf.time)
+                && has(self.backup) == has(oldSelf.backup) && (!has(self.backup) ||
+                self.backup == oldSelf.backup) && has(self.timeline) == has(oldSelf.timeline)
+                && (!has(self.timeline) || self.timeline == oldSelf.timeline)
+          status:
+            default:
+              observedGeneration: -1
+            description: What the operator last saw and did.
+            properties:
+              bytes:
+                description: The size of one replica. For a quorum queue it is the
+                  size of its shard.
+                format: int64
+                type: integer
+              conditions:
+                items:
+                  description: Condition contains details for one aspect of the current
+                    state of this API Resource.
+                  properties:
+                    lastTransitionTime:
+                      description: lastTransitionTime is the last time the condition
+                        transitioned from one status to another. This should be when
+                        the underlying condition changed.  If that is not known, then
+                        using the time when the API field changed is acceptable.
+                      format: date-time
+                      type: string
+                    message:
+                      description: message is a human readable message indicating
+                        details about the transition. This may be an empty string.
+                      type: string
+                    observedGeneration:
+                      description: observedGeneration represents the .metadata.generation
+                        that the condition was set based upon. For instance, if .metadata.generation
+                        is currently 12, but the .status.conditions[x].observedGeneration
+                        is 9, the condition is out of date with respect to the current
+                        state of the instance.
+                      format: int64
+                      type: integer
+                    reason:
+                      description: reason contains a programmatic identifier indicating
+                        the reason for the condition's last transition. Producers
+                        of specific condition types may define expected values and
+                        meanings for this field, and whether the values are considered
+                        a guaranteed API. The value should be a CamelCase string.
+                        This field may not be empty.
+                      type: string
+                    status:
+                      description: status of the condition, one of True, False, Unknown.
+                      type: string
+                    type:
+                      description: type of condition in CamelCase or in foo.example.com/CamelCase.
+                      type: string
+                  required:
+                  - lastTransitionTime
+                  - message
+                  - reason
+                  - status
+                  - type
+                  type: object
+                type: array
+                x-kubernetes-list-map-keys:
+                - type
+                x-kubernetes-list-type: map
+              endTime:
+                description: When the brokers ended.
+                format: date-time
+                type: string
+              leftOut:
+                description: Configs and arguments that the new object lacks, because
+                  they would drop its data or tie it to other objects.
+                items:
+                  type: string
+                type: array
+              messages:
+                description: The number of messages that a completed restore has put
+                  into a queue.
+                format: int64
+                type: integer
+              observedGeneration:
+                description: Generation of the spec that this status describes.
+                format: int64
+                type: integer
+              percent:
+                description: The part of bytes that is restored.
+                format: int32
+                type: integer
+              phase:
+                description: Absent until the brokers accept the restore. Completed,
+                  Failed and Cancelled are final.
+                enum:
+                - Planned
+                - Running
+                - Completed
+                - Failed
+                - Cancelled
+                - null
+                type: string
+              point:
+                description: The time of the point, rounded down to a second.
+                format: date-time
+                type: string
+              startTime:
+                description: When the brokers began.
+                format: date-time
+                type: string
+              timeline:
+                description: The prefix of the store that has the point.
+                type: string
+            type: object
+        required:
+        - spec
+        title: Restore
         type: object
     selectableFields:
     - jsonPath: .spec.clusterRef.name
@@ -13081,6 +14049,35 @@ spec:
                 required:
                 - check
                 type: object
+              tiering:
+                description: |-
+                  Keeps older records in the cluster's objectStore. Its removal is refused until config has
+                  remote.log.delete.on.disable: true, which deletes the records that are only there. Absent: all records are on the brokers.
+                properties:
+                  localBytes:
+                    description: |-
+                      Bytes of each partition that stay on the brokers (local.retention.bytes). Absent: the cluster's default, or else
+                      the whole retention.
+                    maxLength: 32
+                    pattern: ^([0-9]{1,15}(\.[0-9]{1,9})?(Ki|k)?|[0-7]?[0-9]{1,12}(\.[0-9]{1,9})?Mi?|[0-7]?[0-9]{1,9}(\.[0-9]{1,9})?Gi?|[0-7]?[0-9]{1,6}(\.[0-9]{1,9})?Ti?|[0-7]?[0-9]{1,3}(\.[0-9]{1,9})?Pi?)$
+                    x-kubernetes-int-or-string: true
+                    x-kubernetes-validations:
+                    - message: tiering.localBytes must be above 0, like 1048576, 500M
+                        or 10Gi
+                      rule: quantity(string(self)).isGreaterThan(quantity('0'))
+                  localTime:
+                    description: |-
+                      Time for which records stay on the brokers (local.retention.ms). Absent: the cluster's default, or else the
+                      whole retention.
+                    maxLength: 32
+                    pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                    type: string
+                    x-kubernetes-validations:
+                    - message: tiering.localTime must be at least 1s and below 292
+                        years, like 90s, 6h or 1h30m
+                      rule: duration(self) >= duration('1s') && duration(self) <=
+                        duration('2562047h')
+                type: object
             required:
             - clusterRef
             type: object
@@ -13128,6 +14125,27 @@ spec:
               rule: '!(has(self.schema)) || !has(dyn(self).config) || ![''millrace.schema.check'',
                 ''millrace.schema.mode'', ''millrace.schema.subject'', ''millrace.schema.key''].exists(k,
                 optional.of(dyn(self).config)[k].hasValue())'
+            - fieldPath: .config
+              message: state either spec.tiering or remote.storage.enable and local.retention.*
+                in spec.config
+              rule: '!(has(self.tiering)) || !has(dyn(self).config) || ![''remote.storage.enable'',
+                ''local.retention.ms'', ''local.retention.bytes''].exists(k, optional.of(dyn(self).config)[k].hasValue())'
+            - fieldPath: .tiering
+              message: 'a compacted topic cannot be tiered: set cleanup to Delete,
+                or remove tiering'
+              rule: '!has(self.tiering) || !has(self.cleanup) || self.cleanup == ''Delete'''
+            - fieldPath: .tiering
+              message: tiering.localTime cannot be above retention.time, which includes
+                it
+              rule: '!has(self.tiering) || !has(self.tiering.localTime) || !has(self.retention)
+                || !has(self.retention.time) || self.retention.time == ''Unlimited''
+                || duration(self.tiering.localTime) <= duration(self.retention.time)'
+            - fieldPath: .tiering
+              message: tiering.localBytes cannot be above retention.bytes, which includes
+                it
+              rule: '!has(self.tiering) || !has(self.tiering.localBytes) || !has(self.retention)
+                || !has(self.retention.bytes) || string(self.retention.bytes) == ''Unlimited''
+                || !quantity(string(self.tiering.localBytes)).isGreaterThan(quantity(string(self.retention.bytes)))'
             - fieldPath: .compaction
               message: 'compaction has no effect with cleanup Delete: set cleanup
                 to Compact or CompactDelete'
@@ -13259,6 +14277,11 @@ spec:
                 type: object
               replicationFactor:
                 format: int32
+                type: integer
+              tieredBytes:
+                description: Size of the tiered records in the object store. Present
+                  only with spec.tiering.
+                format: int64
                 type: integer
               topicId:
                 description: The brokers' id of the topic; another one means that
@@ -13605,6 +14628,35 @@ spec:
                 required:
                 - check
                 type: object
+              tiering:
+                description: |-
+                  Keeps older records in the cluster's objectStore. Its removal is refused until config has
+                  remote.log.delete.on.disable: true, which deletes the records that are only there. Absent: all records are on the brokers.
+                properties:
+                  localBytes:
+                    description: |-
+                      Bytes of each partition that stay on the brokers (local.retention.bytes). Absent: the cluster's default, or else
+                      the whole retention.
+                    maxLength: 32
+                    pattern: ^([0-9]{1,15}(\.[0-9]{1,9})?(Ki|k)?|[0-7]?[0-9]{1,12}(\.[0-9]{1,9})?Mi?|[0-7]?[0-9]{1,9}(\.[0-9]{1,9})?Gi?|[0-7]?[0-9]{1,6}(\.[0-9]{1,9})?Ti?|[0-7]?[0-9]{1,3}(\.[0-9]{1,9})?Pi?)$
+                    x-kubernetes-int-or-string: true
+                    x-kubernetes-validations:
+                    - message: tiering.localBytes must be above 0, like 1048576, 500M
+                        or 10Gi
+                      rule: quantity(string(self)).isGreaterThan(quantity('0'))
+                  localTime:
+                    description: |-
+                      Time for which records stay on the brokers (local.retention.ms). Absent: the cluster's default, or else the
+                      whole retention.
+                    maxLength: 32
+                    pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                    type: string
+                    x-kubernetes-validations:
+                    - message: tiering.localTime must be at least 1s and below 292
+                        years, like 90s, 6h or 1h30m
+                      rule: duration(self) >= duration('1s') && duration(self) <=
+                        duration('2562047h')
+                type: object
             required:
             - clusterRef
             type: object
@@ -13652,6 +14704,27 @@ spec:
               rule: '!(has(self.schema)) || !has(dyn(self).config) || ![''millrace.schema.check'',
                 ''millrace.schema.mode'', ''millrace.schema.subject'', ''millrace.schema.key''].exists(k,
                 optional.of(dyn(self).config)[k].hasValue())'
+            - fieldPath: .config
+              message: state either spec.tiering or remote.storage.enable and local.retention.*
+                in spec.config
+              rule: '!(has(self.tiering)) || !has(dyn(self).config) || ![''remote.storage.enable'',
+                ''local.retention.ms'', ''local.retention.bytes''].exists(k, optional.of(dyn(self).config)[k].hasValue())'
+            - fieldPath: .tiering
+              message: 'a compacted topic cannot be tiered: set cleanup to Delete,
+                or remove tiering'
+              rule: '!has(self.tiering) || !has(self.cleanup) || self.cleanup == ''Delete'''
+            - fieldPath: .tiering
+              message: tiering.localTime cannot be above retention.time, which includes
+                it
+              rule: '!has(self.tiering) || !has(self.tiering.localTime) || !has(self.retention)
+                || !has(self.retention.time) || self.retention.time == ''Unlimited''
+                || duration(self.tiering.localTime) <= duration(self.retention.time)'
+            - fieldPath: .tiering
+              message: tiering.localBytes cannot be above retention.bytes, which includes
+                it
+              rule: '!has(self.tiering) || !has(self.tiering.localBytes) || !has(self.retention)
+                || !has(self.retention.bytes) || string(self.retention.bytes) == ''Unlimited''
+                || !quantity(string(self.tiering.localBytes)).isGreaterThan(quantity(string(self.retention.bytes)))'
             - fieldPath: .compaction
               message: 'compaction has no effect with cleanup Delete: set cleanup
                 to Compact or CompactDelete'
@@ -13783,6 +14856,11 @@ spec:
                 type: object
               replicationFactor:
                 format: int32
+                type: integer
+              tieredBytes:
+                description: Size of the tiered records in the object store. Present
+                  only with spec.tiering.
+                format: int64
                 type: integer
               topicId:
                 description: The brokers' id of the topic; another one means that
@@ -15003,7 +16081,7 @@ metadata:
 rules:
   # Reads the resources.
   - apiGroups: [millrace.dev]
-    resources: [brokerclusters, topics, queues, exchanges, consumergroups, users, schemas, eventcontracts]
+    resources: [brokerclusters, topics, queues, exchanges, consumergroups, users, schemas, eventcontracts, backups, restores]
     verbs: [list, watch]
   # Reads a cluster's status afresh: it records the operations under way.
   - apiGroups: [millrace.dev]
@@ -15011,7 +16089,7 @@ rules:
     verbs: [get]
   # Looks at what lives in the brokers before it acts there, and sets its finalizer.
   - apiGroups: [millrace.dev]
-    resources: [topics, queues, exchanges, consumergroups, users, schemas, eventcontracts]
+    resources: [topics, queues, exchanges, consumergroups, users, schemas, eventcontracts, backups, restores]
     verbs: [get, patch]
   # Where owner references are guarded: own objects that block the owner's deletion.
   - apiGroups: [millrace.dev]
@@ -15019,7 +16097,7 @@ rules:
     verbs: [update]
   - apiGroups: [millrace.dev]
     resources: [brokerclusters/status, topics/status, queues/status, exchanges/status, consumergroups/status, users/status,
-      schemas/status, eventcontracts/status]
+      schemas/status, eventcontracts/status, backups/status, restores/status]
     verbs: [patch]
   # Applies a cluster's objects (apply is patch, and create for what is new), after it has read whose they are.
   # Deletes a StatefulSet, without its pods, to change its claim template.
@@ -15109,7 +16187,7 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
   - apiGroups: [millrace.dev]
-    resources: [brokerclusters, topics, queues, exchanges, consumergroups, users, schemas, eventcontracts]
+    resources: [brokerclusters, topics, queues, exchanges, consumergroups, users, schemas, eventcontracts, backups, restores]
     verbs: [get, list, watch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -15125,7 +16203,7 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
   - apiGroups: [millrace.dev]
-    resources: [brokerclusters, topics, queues, exchanges, consumergroups, users, schemas, eventcontracts]
+    resources: [brokerclusters, topics, queues, exchanges, consumergroups, users, schemas, eventcontracts, backups, restores]
     verbs: [create, update, patch, delete, deletecollection]
   - apiGroups: [millrace.dev]
     resources: [brokerclusters/scale]

@@ -26,8 +26,8 @@ pub use access_status::{
     Rotation, RotationPhase,
 };
 pub use backup::{
-    BACKUP_HEALTHY, Backup, BackupStatus, ObjectStore, RESTORE_HELD, RESTORED, Restore,
-    RestorePhase, RestoreStatus,
+    BACKUP_HEALTHY, Backup, BackupStatus, CONFIRM_STORE_CHANGE, ObjectStore, RESTORE_HELD,
+    RESTORED, Restore, RestorePhase, RestoreStatus, SELF_CONTAINED, TIERING_HEALTHY,
 };
 pub use external::{Access, ExternalListener, ExternalPorts, Routing, ServiceType, TrafficPolicy};
 pub use operation::{
@@ -82,7 +82,7 @@ pub const CERTIFICATES_HEALTHY: &str = "CertificatesHealthy";
         .message("storage.size cannot shrink, because Kubernetes cannot shrink a volume: keep at least status.storage.size"),
     validation = Rule::new("!has(self.spec.restore) || (has(oldSelf.spec.restore) && self.spec.restore == oldSelf.spec.restore) || ((has(oldSelf.status) && has(oldSelf.status.restore)) ? oldSelf.status.restore.phase in ['Preparing', 'Copying'] : has(oldSelf.spec.restore))")
         .field_path(".spec.restore")
-        .message("restore is only for a new cluster, and cannot change once that serves: create another BrokerCluster, or use millrace restore topic"),
+        .message("restore is only for a new cluster, and cannot change once that serves: create another BrokerCluster, or use a Restore"),
     scale(
         spec_replicas_path = ".spec.replicas",
         status_replicas_path = ".status.replicas",
@@ -267,7 +267,7 @@ pub struct BrokerClusterSpec {
     /// data may be lost.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub recovery: Option<Recovery>,
-    /// The bucket that the backup writes to, and that restores of a topic or a queue read.
+    /// The bucket for the backup and for tiered records. Its url and endpoint stay in force while a partition is tiered.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub object_store: Option<ObjectStore>,
     /// A continuous backup into objectStore. An empty block turns it on.

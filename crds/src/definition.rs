@@ -4,11 +4,13 @@ use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomRe
 use kube::{CustomResourceExt, Resource};
 use serde_json::{Map, Value, json};
 
+use crate::backup::Backup;
 use crate::broker_cluster::BrokerCluster;
 use crate::consumer_group::ConsumerGroup;
 use crate::event_contract::EventContract;
 use crate::exchange::Exchange;
 use crate::queue::Queue;
+use crate::restore::Restore;
 use crate::schema::Schema;
 use crate::topic::Topic;
 use crate::user::User;
@@ -35,6 +37,8 @@ pub fn all() -> Vec<Definition> {
         definition::<User>(),
         definition::<Schema>(),
         definition::<EventContract>(),
+        definition::<Backup>(),
+        definition::<Restore>(),
     ]
 }
 

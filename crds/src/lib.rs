@@ -16,6 +16,7 @@
     reason = "columns of one kind have the same type or priority"
 )]
 
+pub mod backup;
 pub mod broker_cluster;
 pub mod consumer_group;
 pub mod event_contract;
@@ -23,7 +24,9 @@ pub mod exchange;
 pub mod group_failures;
 pub mod group_offsets;
 pub mod queue;
+pub mod restore;
 pub mod schema;
+pub mod tiering;
 pub mod topic;
 pub mod user;
 

@@ -840,8 +840,8 @@ spec:
                 type: object
               objectStore:
                 description: >-
-                  The bucket that the backup writes to, and that restores of a topic or a queue
-                  read.
+                  The bucket for the backup and for tiered records. Its url and endpoint stay in
+                  force while a partition is tiered.
                 properties:
                   caSecretName:
                     description: Secret of this namespace whose ca.crt verifies the endpoint.
@@ -4270,7 +4270,7 @@ spec:
           message: "storage.size cannot shrink, because Kubernetes cannot shrink a volume: keep at least status.storage.size"
           rule: "!quantity(string(self.spec.storage.size)).isLessThan(quantity(string(oldSelf.spec.storage.size))) || (has(oldSelf.status) && has(oldSelf.status.storage) && !quantity(string(self.spec.storage.size)).isLessThan(quantity(string(oldSelf.status.storage.size))))"
         - fieldPath: .spec.restore
-          message: "restore is only for a new cluster, and cannot change once that serves: create another BrokerCluster, or use millrace restore topic"
+          message: "restore is only for a new cluster, and cannot change once that serves: create another BrokerCluster, or use a Restore"
           rule: "!has(self.spec.restore) || (has(oldSelf.spec.restore) && self.spec.restore == oldSelf.spec.restore) || ((has(oldSelf.status) && has(oldSelf.status.restore)) ? oldSelf.status.restore.phase in ['Preparing', 'Copying'] : has(oldSelf.spec.restore))"
     served: true
     storage: false
@@ -7041,7 +7041,7 @@ spec:
           message: "storage.size cannot shrink, because Kubernetes cannot shrink a volume: keep at least status.storage.size"
           rule: "!quantity(string(self.spec.storage.size)).isLessThan(quantity(string(oldSelf.spec.storage.size))) || (has(oldSelf.status) && has(oldSelf.status.storage) && !quantity(string(self.spec.storage.size)).isLessThan(quantity(string(oldSelf.status.storage.size))))"
         - fieldPath: .spec.restore
-          message: "restore is only for a new cluster, and cannot change once that serves: create another BrokerCluster, or use millrace restore topic"
+          message: "restore is only for a new cluster, and cannot change once that serves: create another BrokerCluster, or use a Restore"
           rule: "!has(self.spec.restore) || (has(oldSelf.spec.restore) && self.spec.restore == oldSelf.spec.restore) || ((has(oldSelf.status) && has(oldSelf.status.restore)) ? oldSelf.status.restore.phase in ['Preparing', 'Copying'] : has(oldSelf.spec.restore))"
     served: true
     storage: true

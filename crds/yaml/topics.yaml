@@ -329,6 +329,33 @@ spec:
                 required:
                 - check
                 type: object
+              tiering:
+                description: |-
+                  Keeps older records in the cluster's objectStore. Its removal is refused until config has
+                  remote.log.delete.on.disable: true, which deletes the records that are only there. Absent: all records are on the brokers.
+                properties:
+                  localBytes:
+                    description: |-
+                      Bytes of each partition that stay on the brokers (local.retention.bytes). Absent: the cluster's default, or else
+                      the whole retention.
+                    maxLength: 32
+                    pattern: >-
+                      ^([0-9]{1,15}(\.[0-9]{1,9})?(Ki|k)?|[0-7]?[0-9]{1,12}(\.[0-9]{1,9})?Mi?|[0-7]?[0-9]{1,9}(\.[0-9]{1,9})?Gi?|[0-7]?[0-9]{1,6}(\.[0-9]{1,9})?Ti?|[0-7]?[0-9]{1,3}(\.[0-9]{1,9})?Pi?)$
+                    x-kubernetes-int-or-string: true
+                    x-kubernetes-validations:
+                    - message: tiering.localBytes must be above 0, like 1048576, 500M or 10Gi
+                      rule: quantity(string(self)).isGreaterThan(quantity('0'))
+                  localTime:
+                    description: |-
+                      Time for which records stay on the brokers (local.retention.ms). Absent: the cluster's default, or else the
+                      whole retention.
+                    maxLength: 32
+                    pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                    type: string
+                    x-kubernetes-validations:
+                    - message: tiering.localTime must be at least 1s and below 292 years, like 90s, 6h or 1h30m
+                      rule: duration(self) >= duration('1s') && duration(self) <= duration('2562047h')
+                type: object
             required:
             - clusterRef
             type: object
@@ -365,6 +392,20 @@ spec:
             - fieldPath: .config
               message: state either spec.schema or millrace.schema.* in spec.config
               rule: "!(has(self.schema)) || !has(dyn(self).config) || !['millrace.schema.check', 'millrace.schema.mode', 'millrace.schema.subject', 'millrace.schema.key'].exists(k, optional.of(dyn(self).config)[k].hasValue())"
+            - fieldPath: .config
+              message: >-
+                state either spec.tiering or remote.storage.enable and local.retention.* in
+                spec.config
+              rule: "!(has(self.tiering)) || !has(dyn(self).config) || !['remote.storage.enable', 'local.retention.ms', 'local.retention.bytes'].exists(k, optional.of(dyn(self).config)[k].hasValue())"
+            - fieldPath: .tiering
+              message: "a compacted topic cannot be tiered: set cleanup to Delete, or remove tiering"
+              rule: "!has(self.tiering) || !has(self.cleanup) || self.cleanup == 'Delete'"
+            - fieldPath: .tiering
+              message: tiering.localTime cannot be above retention.time, which includes it
+              rule: "!has(self.tiering) || !has(self.tiering.localTime) || !has(self.retention) || !has(self.retention.time) || self.retention.time == 'Unlimited' || duration(self.tiering.localTime) <= duration(self.retention.time)"
+            - fieldPath: .tiering
+              message: tiering.localBytes cannot be above retention.bytes, which includes it
+              rule: "!has(self.tiering) || !has(self.tiering.localBytes) || !has(self.retention) || !has(self.retention.bytes) || string(self.retention.bytes) == 'Unlimited' || !quantity(string(self.tiering.localBytes)).isGreaterThan(quantity(string(self.retention.bytes)))"
             - fieldPath: .compaction
               message: "compaction has no effect with cleanup Delete: set cleanup to Compact or CompactDelete"
               rule: "!has(self.compaction) || !has(self.cleanup) || self.cleanup != 'Delete'"
@@ -492,6 +533,10 @@ spec:
                 type: object
               replicationFactor:
                 format: int32
+                type: integer
+              tieredBytes:
+                description: Size of the tiered records in the object store. Present only with spec.tiering.
+                format: int64
                 type: integer
               topicId:
                 description: >-
@@ -827,6 +872,33 @@ spec:
                 required:
                 - check
                 type: object
+              tiering:
+                description: |-
+                  Keeps older records in the cluster's objectStore. Its removal is refused until config has
+                  remote.log.delete.on.disable: true, which deletes the records that are only there. Absent: all records are on the brokers.
+                properties:
+                  localBytes:
+                    description: |-
+                      Bytes of each partition that stay on the brokers (local.retention.bytes). Absent: the cluster's default, or else
+                      the whole retention.
+                    maxLength: 32
+                    pattern: >-
+                      ^([0-9]{1,15}(\.[0-9]{1,9})?(Ki|k)?|[0-7]?[0-9]{1,12}(\.[0-9]{1,9})?Mi?|[0-7]?[0-9]{1,9}(\.[0-9]{1,9})?Gi?|[0-7]?[0-9]{1,6}(\.[0-9]{1,9})?Ti?|[0-7]?[0-9]{1,3}(\.[0-9]{1,9})?Pi?)$
+                    x-kubernetes-int-or-string: true
+                    x-kubernetes-validations:
+                    - message: tiering.localBytes must be above 0, like 1048576, 500M or 10Gi
+                      rule: quantity(string(self)).isGreaterThan(quantity('0'))
+                  localTime:
+                    description: |-
+                      Time for which records stay on the brokers (local.retention.ms). Absent: the cluster's default, or else the
+                      whole retention.
+                    maxLength: 32
+                    pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                    type: string
+                    x-kubernetes-validations:
+                    - message: tiering.localTime must be at least 1s and below 292 years, like 90s, 6h or 1h30m
+                      rule: duration(self) >= duration('1s') && duration(self) <= duration('2562047h')
+                type: object
             required:
             - clusterRef
             type: object
@@ -863,6 +935,20 @@ spec:
             - fieldPath: .config
               message: state either spec.schema or millrace.schema.* in spec.config
               rule: "!(has(self.schema)) || !has(dyn(self).config) || !['millrace.schema.check', 'millrace.schema.mode', 'millrace.schema.subject', 'millrace.schema.key'].exists(k, optional.of(dyn(self).config)[k].hasValue())"
+            - fieldPath: .config
+              message: >-
+                state either spec.tiering or remote.storage.enable and local.retention.* in
+                spec.config
+              rule: "!(has(self.tiering)) || !has(dyn(self).config) || !['remote.storage.enable', 'local.retention.ms', 'local.retention.bytes'].exists(k, optional.of(dyn(self).config)[k].hasValue())"
+            - fieldPath: .tiering
+              message: "a compacted topic cannot be tiered: set cleanup to Delete, or remove tiering"
+              rule: "!has(self.tiering) || !has(self.cleanup) || self.cleanup == 'Delete'"
+            - fieldPath: .tiering
+              message: tiering.localTime cannot be above retention.time, which includes it
+              rule: "!has(self.tiering) || !has(self.tiering.localTime) || !has(self.retention) || !has(self.retention.time) || self.retention.time == 'Unlimited' || duration(self.tiering.localTime) <= duration(self.retention.time)"
+            - fieldPath: .tiering
+              message: tiering.localBytes cannot be above retention.bytes, which includes it
+              rule: "!has(self.tiering) || !has(self.tiering.localBytes) || !has(self.retention) || !has(self.retention.bytes) || string(self.retention.bytes) == 'Unlimited' || !quantity(string(self.tiering.localBytes)).isGreaterThan(quantity(string(self.retention.bytes)))"
             - fieldPath: .compaction
               message: "compaction has no effect with cleanup Delete: set cleanup to Compact or CompactDelete"
               rule: "!has(self.compaction) || !has(self.cleanup) || self.cleanup != 'Delete'"
@@ -990,6 +1076,10 @@ spec:
                 type: object
               replicationFactor:
                 format: int32
+                type: integer
+              tieredBytes:
+                description: Size of the tiered records in the object store. Present only with spec.tiering.
+                format: int64
                 type: integer
               topicId:
                 description: >-

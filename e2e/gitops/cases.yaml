@@ -242,3 +242,37 @@
   argo: Suspended
   message: "Stopped: no broker runs"
   flux: Current
+
+- name: restoring
+  kinds: [Restore]
+  metadata: { generation: 1 }
+  status:
+    observedGeneration: 1
+    conditions:
+      - { type: Ready, status: "False", reason: Restoring, message: restoring the topic, observedGeneration: 1 }
+      - { type: Reconciling, status: "True", reason: Restoring, message: restoring the topic, observedGeneration: 1 }
+  argo: Progressing
+  message: "Restoring: restoring the topic"
+  flux: InProgress
+
+- name: restored
+  kinds: [Restore]
+  metadata: { generation: 1 }
+  status:
+    observedGeneration: 1
+    conditions:
+      - { type: Ready, status: "True", reason: Completed, message: restored the topic, observedGeneration: 1 }
+  argo: Healthy
+  message: "Completed: restored the topic"
+  flux: Current
+
+- name: expired
+  kinds: [Backup]
+  metadata: { generation: 1 }
+  status:
+    observedGeneration: 1
+    conditions:
+      - { type: Ready, status: "True", reason: Expired, message: the point is no longer kept, observedGeneration: 1 }
+  argo: Healthy
+  message: "Expired: the point is no longer kept"
+  flux: Current

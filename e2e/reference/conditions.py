@@ -25,6 +25,8 @@ MODULES = {
     "User": r"(plan/)?user",
     "Schema": r"registry\.rs|(registry|plan)/schema",
     "EventContract": r"registry\.rs|(registry|plan)/contract",
+    "Backup": r"action|(plan/)?backup",
+    "Restore": r"action|(plan/)?restore",
 }
 # The head of the page describes these conditions.
 SUMMARIES = {"Reconciling", "Stalled"}

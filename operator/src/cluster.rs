@@ -65,6 +65,8 @@ mod spread;
 mod stop;
 mod storage;
 pub(crate) mod store_config;
+mod store_guard;
+mod tiering;
 mod trouble;
 mod unconfined;
 mod upgrade;
@@ -253,6 +255,7 @@ impl Brokers {
         report::state(pass, &view, &deployed, refusal);
         backup::report(pass, &view);
         restore::report(pass, &view);
+        tiering::report(pass, &view);
         // While a pod is missing, or may be made anew as before, its configuration is unknown.
         let complete = (0..deployed.replicas).all(|id| view.pod(id).is_some());
         if cluster.is_some() && deployed.in_use && complete && !pass.replacing {

@@ -39,14 +39,16 @@ mod installation;
 mod mandate;
 pub(crate) mod manifest;
 mod ownership;
+mod reach;
 mod reconcile;
 pub(crate) mod sweep;
 
 pub(crate) use claimants::Claimants;
 pub use conditions::is_paused;
 pub(crate) use conditions::{Cause, Health};
-pub(crate) use confinement::{queue_demand, refused_uses, topic_demands};
+pub(crate) use confinement::{queue_demand, refusals_of, refused_uses, topic_demands};
 pub(crate) use installation::Installation;
+pub(crate) use reach::reach;
 pub(crate) use reconcile::Declarer;
 
 /// A kind that lives inside the brokers.

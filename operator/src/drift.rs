@@ -9,11 +9,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use api::admin::CutOff;
+use crds::backup::Backup;
 use crds::broker_cluster::{BrokerCluster, Tenant};
 use crds::consumer_group::ConsumerGroup;
 use crds::event_contract::EventContract;
 use crds::exchange::Exchange;
 use crds::queue::Queue;
+use crds::restore::Restore;
 use crds::schema::Schema;
 use crds::topic::Topic;
 use crds::user::User;
@@ -51,6 +53,8 @@ pub(crate) struct Resources {
     pub(crate) users: Watched<User>,
     pub(crate) schemas: Watched<Schema>,
     pub(crate) contracts: Watched<EventContract>,
+    pub(crate) backups: Watched<Backup>,
+    pub(crate) restores: Watched<Restore>,
 }
 
 /// Follows all clusters for ever.

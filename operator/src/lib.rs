@@ -14,7 +14,9 @@ pub mod local;
 pub mod plan;
 pub mod roller;
 
+mod action;
 mod applied;
+mod backup;
 mod consumer_group;
 mod controller;
 mod declared;
@@ -31,6 +33,7 @@ mod pki;
 mod queue;
 mod registry;
 mod release;
+mod restore;
 mod run;
 mod scope;
 mod served;

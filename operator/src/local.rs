@@ -570,6 +570,8 @@ impl Manifests {
             .chain(self.users.iter().map(|l| l.resource.name_any()))
             .chain(self.schemas.iter().map(|l| l.resource.name_any()))
             .chain(self.contracts.iter().map(|l| l.resource.name_any()))
+            .chain(self.backups.iter().map(|l| l.resource.name_any()))
+            .chain(self.restores.iter().map(|l| l.resource.name_any()))
             .collect()
     }
 }

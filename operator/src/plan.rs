@@ -8,11 +8,13 @@
 use api::admin::ErrorCode;
 use api::client;
 
+pub mod backup;
 pub mod contract;
 pub mod exchange;
 pub mod failure;
 pub mod group;
 pub mod queue;
+pub mod restore;
 pub mod schema;
 pub mod topic;
 pub mod user;

@@ -1,10 +1,12 @@
 //! Lets go of everything, for uninstalling: without an operator nobody would ever remove a finalizer,
 //! and deleting a resource would hang.
 
+use crds::backup::Backup;
 use crds::consumer_group::ConsumerGroup;
 use crds::event_contract::EventContract;
 use crds::exchange::Exchange;
 use crds::queue::Queue;
+use crds::restore::Restore;
 use crds::schema::Schema;
 use crds::topic::Topic;
 use crds::user::User;
@@ -26,6 +28,8 @@ pub(crate) async fn all(client: &Client, scope: &Scope) -> Result<(), Error> {
     kind::<ConsumerGroup>(client, scope).await?;
     kind::<Schema>(client, scope).await?;
     kind::<EventContract>(client, scope).await?;
+    kind::<Backup>(client, scope).await?;
+    kind::<Restore>(client, scope).await?;
     kind::<User>(client, scope).await
 }
 

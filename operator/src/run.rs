@@ -6,11 +6,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context as _;
+use crds::backup::Backup;
 use crds::broker_cluster::BrokerCluster;
 use crds::consumer_group::ConsumerGroup;
 use crds::event_contract::EventContract;
 use crds::exchange::Exchange;
 use crds::queue::Queue;
+use crds::restore::Restore;
 use crds::schema::Schema;
 use crds::topic::Topic;
 use crds::user::User;
@@ -24,6 +26,7 @@ use kube::runtime::watcher::Event;
 use kube::{Client, ResourceExt};
 use prometheus_client::registry::Registry;
 
+use crate::action::{Action, Actor};
 use crate::args::Args;
 use crate::controller::{self, Reconciler};
 use crate::declared::{Claimants, Declared, Declarer, Installation, sweep};
@@ -194,6 +197,8 @@ async fn work(client: Client, args: &Args, metrics: Metrics, kinds: Kinds, stop:
                     kinds
                         .contracts
                         .declare_once_served(&scope, &desk, &own, stop.clone()),
+                    kinds.backups.act(&scope, &desk, &own, stop.clone()),
+                    kinds.restores.act(&scope, &desk, &own, stop.clone()),
                 )
             };
             let grace = Duration::from_secs(args.owner_grace_seconds.into());
@@ -228,6 +233,8 @@ struct Kinds {
     users: Controller<User>,
     schemas: Controller<Schema>,
     contracts: Controller<EventContract>,
+    backups: Controller<Backup>,
+    restores: Controller<Restore>,
 }
 
 impl Kinds {
@@ -241,6 +248,8 @@ impl Kinds {
             users: self.users.watched.clone(),
             schemas: self.schemas.watched.clone(),
             contracts: self.contracts.watched.clone(),
+            backups: self.backups.watched.clone(),
+            restores: self.restores.watched.clone(),
         }
     }
 }
@@ -305,6 +314,19 @@ impl<K: Declared> Controller<K> {
             crate::declared::manifest::withdraw_deleted(&desk.directory, event);
         };
         self.run(declarer, index, scope, desk, stop).await;
+    }
+}
+
+impl<K: Action> Controller<K> {
+    /// An older installation lacks the definitions of these kinds.
+    async fn act(self, scope: &Scope, desk: &Desk, own: &Arc<Installation>, stop: Stop) {
+        let apis = scope.apis::<Parsed<K>>();
+        tokio::select! {
+            () = served::wait(&apis) => {}
+            () = stop.clone() => return,
+        }
+        let actor = Actor::<K>::new(desk.clone(), own.clone());
+        Box::pin(self.run(actor, |_| {}, scope, desk, stop)).await;
     }
 }
 

@@ -2,12 +2,14 @@
 
 use std::fmt::Debug;
 
+use crds::backup::{Backup, BackupStatus};
 use crds::broker_cluster::{BrokerCluster, BrokerClusterStatus};
 use crds::condition::{self, Finding};
 use crds::consumer_group::{ConsumerGroup, ConsumerGroupStatus};
 use crds::event_contract::{EventContract, EventContractStatus};
 use crds::exchange::{Exchange, ExchangeStatus};
 use crds::queue::{Queue, QueueStatus};
+use crds::restore::{Restore, RestoreStatus};
 use crds::schema::{Schema, SchemaStatus};
 use crds::topic::{Topic, TopicStatus};
 use crds::user::{User, UserStatus};
@@ -71,6 +73,15 @@ kind!(ConsumerGroup, ConsumerGroupStatus);
 kind!(User, UserStatus);
 kind!(Schema, SchemaStatus);
 kind!(EventContract, EventContractStatus);
+kind!(Backup, BackupStatus);
+kind!(Restore, RestoreStatus);
+
+/// A status keeps whole seconds.
+pub(crate) fn time(time_ms: i64) -> Option<Time> {
+    Timestamp::from_second(time_ms.div_euclid(1000))
+        .ok()
+        .map(Time)
+}
 
 /// The effect of a write. Both fields are empty if nothing was written.
 #[derive(Default)]

@@ -43,10 +43,12 @@ data:
       return health("Suspended", ready)
     end
     return health("Healthy", ready)
+  resource.customizations.health.millrace.dev_Backup: *health
   resource.customizations.health.millrace.dev_ConsumerGroup: *health
   resource.customizations.health.millrace.dev_EventContract: *health
   resource.customizations.health.millrace.dev_Exchange: *health
   resource.customizations.health.millrace.dev_Queue: *health
+  resource.customizations.health.millrace.dev_Restore: *health
   resource.customizations.health.millrace.dev_Schema: *health
   resource.customizations.health.millrace.dev_Topic: *health
   resource.customizations.health.millrace.dev_User: *health

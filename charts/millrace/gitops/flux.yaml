@@ -19,3 +19,5 @@ spec:
     - { apiVersion: millrace.dev/v1, kind: User, inProgress: *deleting, failed: *stalled, current: *ready }
     - { apiVersion: millrace.dev/v1, kind: Schema, inProgress: *deleting, failed: *stalled, current: *ready }
     - { apiVersion: millrace.dev/v1, kind: EventContract, inProgress: *deleting, failed: *stalled, current: *ready }
+    - { apiVersion: millrace.dev/v1, kind: Backup, inProgress: *deleting, failed: *stalled, current: *ready }
+    - { apiVersion: millrace.dev/v1, kind: Restore, inProgress: *deleting, failed: *stalled, current: *ready }

@@ -13,6 +13,12 @@ pub const BACKUP_HEALTHY: &str = "BackupHealthy";
 pub const RESTORED: &str = "Restored";
 /// Condition: nothing expires in the restored cluster. Present only when true.
 pub const RESTORE_HELD: &str = "RestoreHeld";
+/// Condition: no tiered partition reads objects of an earlier timeline.
+pub const SELF_CONTAINED: &str = "SelfContained";
+/// Condition: tiered records reach the store. Present only while a partition is tiered.
+pub const TIERING_HEALTHY: &str = "TieringHealthy";
+/// Annotation: lets the brokers leave a store that they still need. Its value is the generation of the spec that asks for it.
+pub const CONFIRM_STORE_CHANGE: &str = "millrace.dev/confirm-store-change";
 
 /// A bucket, and how the brokers reach it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]

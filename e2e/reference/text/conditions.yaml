@@ -4,7 +4,9 @@
 # that the modules only read.
 Every kind:
   other_words: [Altered, BrokerCluster, Corrected, Created, Drifted, PartitionsAdded, Reconcile, Recreated, StatefulSet, "True"]
-  introduction: Every resource has `Ready`, `Available`, `Degraded` and `Progressing`. These reasons can occur on each kind.
+  introduction: >-
+    Every resource has `Ready`. All but `Backup` and `Restore` also have `Available`, `Degraded` and `Progressing`. These reasons can
+    occur on each kind.
   Ready:
     Reconciling:
       BrokersUnavailable:
@@ -74,6 +76,12 @@ BrokerCluster:
       RestoreBlocked:
         - The restore does not advance. The message has the cause.
         - Correct `spec.restore` or its Secret.
+      AwaitingSelfContained:
+        - "`spec.restore` was removed, and tiered partitions still read its store. The brokers keep that store meanwhile."
+        - See `SelfContained`.
+      CheckingStore:
+        - The spec leaves an object store, and no broker has told yet whether it has tiered records.
+        - Bring a broker up, or add the annotation that the message names.
       Rolling: The operator restarts the brokers, one at a time.
       RollBlocked:
         - The next restart is not safe yet, another restart has the permit, or a restarted broker cannot start.
@@ -93,6 +101,18 @@ BrokerCluster:
         - Check its Services and the load balancer.
       Advertising: The certificates and the brokers get new external addresses.
     Stalled:
+      StoreInUse:
+        - "`spec.objectStore` was removed, or has another `url` or `endpoint`, while partitions are tiered. The brokers keep their store."
+        - Undo the change, or see [Leaving a store](../backup.md#leaving-a-store).
+      RestoreUnsupported:
+        - The brokers' image cannot restore a cluster, so they do not start.
+        - Remove `spec.image`, or set a newer one.
+      BackupUnsupported:
+        - The brokers' image ignores `spec.backup`.
+        - Set a newer `spec.image`, or remove `spec.backup`.
+      HasOwnData:
+        - The spec asks for a restore, and the volumes had data. The other resources wait.
+        - Remove `spec.restore` to keep that data, or restore into a `BrokerCluster` with another name.
       InvalidName:
         - Services cannot have the cluster's name.
         - Create the cluster with a name that starts with a letter and has no dot.
@@ -268,6 +288,9 @@ BrokerCluster:
       Collided:
         - A copy of this cluster writes to the same timeline.
         - See the [runbook](../runbooks/backup-collided.md).
+      BackupUnsupported:
+        - The brokers' image takes no backup.
+        - See `Ready`.
     Unknown:
       NotObserved: No broker tells the state of the backup.
   Restored:
@@ -281,9 +304,35 @@ BrokerCluster:
         - Correct `spec.restore` or its Secret.
       HasOwnData:
         - The volumes had data, so nothing was restored.
-        - Restore into a `BrokerCluster` with another name.
+        - See `Ready`.
+      RestoreUnsupported:
+        - The brokers' image cannot restore a cluster.
+        - See `Ready`.
     Unknown:
       NotObserved: No broker tells of a restore.
+  SelfContained:
+    meaning: >-
+      Present for a restored cluster, and while tiered partitions read an earlier timeline. It does not change `Ready`. Keep the objects
+      of that timeline until it is `True`.
+    "True":
+      SelfContained: The cluster reads no object of an earlier timeline.
+    "False":
+      Copying: The leaders copy tiered records into the cluster's own timeline.
+      CopyBlocked:
+        - The copy does not advance. The message has the cause.
+        - Correct the store or the Secret that the message names.
+    Unknown:
+      NotObserved: No broker tells of the tiered partitions.
+  TieringHealthy:
+    meaning: Present only while partitions are [tiered](../tiering.md). It does not change `Ready`.
+    "True":
+      Tiered: The brokers report no problem with tiered records.
+    "False":
+      Failing:
+        - Records cannot be uploaded or copied, so the volumes may fill. The message has the cause.
+        - See the [runbook](../runbooks/object-store-unreachable.md).
+    Unknown:
+      NotObserved: No broker tells of the tiered partitions.
   Secured:
     meaning: It describes the running pods. The reason of `False` is the first one below that holds. See [Security](../security.md).
     "True":
@@ -341,7 +390,8 @@ Every kind but BrokerCluster:
   other_words: [PartitionsAdded]
   introduction: >-
     These resources each declare one object in the brokers. See [Resources](../resources.md) and [Ownership](../ownership.md).
-    The later sections add the reasons of each kind.
+    The later sections add the reasons of each kind. A `Backup` and a `Restore` share only the reasons of `Ready` about their cluster,
+    their tenant, a pause and a deletion.
   Ready:
     meaning: The spec is applied.
     "True":
@@ -357,6 +407,9 @@ Every kind but BrokerCluster:
       ClusterNotReady:
         - No broker of the cluster runs.
         - Look at the conditions of the `BrokerCluster`.
+      ClusterNotRestored:
+        - The cluster has `spec.restore`, and does not serve the restored data.
+        - Look at the condition `Restored` of the `BrokerCluster`.
       Absent: The object is not in the brokers, and the operator has not created it yet.
       OwnerLeaving: Another resource owns the object, and is being deleted.
       Paused:
@@ -423,6 +476,9 @@ Every kind but BrokerCluster:
       ClusterNotReady:
         - No broker of the cluster runs.
         - See `Ready`.
+      ClusterNotRestored:
+        - The cluster does not serve the data of `spec.restore`.
+        - See `Ready`.
     Unknown, Unknown:
       NotObserved:
         - The operator has not looked at the object.
@@ -451,6 +507,9 @@ Topic:
       TooFewReplicas:
         - "`spec.minInSync` or the number of required zones is above the replication factor."
         - Lower it, or raise `spec.replicationFactor`.
+      NotTiered:
+        - The spec has `tiering`, and the brokers keep all records on their disks.
+        - Give the cluster an `objectStore`, and raise it to feature level 10.
       PartitionsShrink:
         - "`spec.partitions` is below the number that the topic has."
         - Set it back. A topic cannot lose partitions.
@@ -659,3 +718,53 @@ EventContract:
       Conflict:
         - Another contract has a consumer of the same name, or two consumers read one queue.
         - Give the consumer its own name and its own queue.
+
+Backup:
+  introduction: See [Naming a point](../backup.md#naming-a-point).
+  Ready:
+    "True":
+      Taken: The point is kept.
+      Expired: "`spec.keep` has passed. The resource can be deleted."
+      EarlierTimeline: The point is in an earlier timeline, from which the cluster deletes nothing.
+    Reconciling:
+      AwaitingPoint:
+        - The backup waits for the next whole point.
+        - If it lasts, see `BackupHealthy` of the `BrokerCluster`.
+    Stalled:
+      Refused:
+        - The cluster has no backup, or too many named ones.
+        - Set `spec.backup` of the `BrokerCluster`, or delete expired backups.
+      OtherNamespace:
+        - The cluster is in another namespace.
+        - Create the resource in the cluster's namespace.
+      Forgotten:
+        - The named backup was deleted in the brokers. The operator takes no other point in its place.
+        - Delete the resource. Create it again for a new point.
+
+Restore:
+  introduction: See [Restoring a topic or a queue](../backup.md#restoring-a-topic-or-a-queue).
+  Ready:
+    "True":
+      Planned: The dry run has found the object. The status has the point and the size.
+      Completed: The new object is complete.
+    Reconciling:
+      Restoring: The brokers write the new object.
+      RestoreBlocked:
+        - The restore does not advance. The message has the cause.
+        - Correct the cause, or delete the resource to cancel the restore.
+    Stalled:
+      Refused:
+        - The new name is taken, the point is outside the window, or the point lacks the object. The operator asks again every 30 seconds.
+        - Free the name, or create another `Restore`.
+      NotOwner:
+        - The resource is not in the cluster's namespace, and its namespace did not own the object at the point.
+        - Create it in the namespace that owned the object, or in that of the cluster.
+      Failed:
+        - The restore has ended without an object. The message has the cause.
+        - Correct the cause. Then delete the resource, and create it again.
+      Cancelled:
+        - The restore was cancelled in the brokers.
+        - Delete the resource, and create it again.
+      Forgotten:
+        - The restore had started, and the brokers no longer know it. It is not started again.
+        - If the new object is missing, delete the resource and create it again.

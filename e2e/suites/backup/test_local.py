@@ -115,6 +115,29 @@ class Manifests(Case):
         self.assertNotIn("is held", local.log.read_text())
         self.assertEqual(self.ask(local, "topic", "consume", "refunds", "--raw"), "a refund\n")
 
+    def test_a_restore_runs_once_and_its_objects_are_adopted(self):
+        self.back_up()
+        reference = {"clusterRef": {"name": "shop"}}
+        documents = [
+            *manifests(**BACKUP),
+            resource("Backup", "friday", keep="24h", **reference),
+            resource("Restore", "topic", topic={"name": "orders", "as": "orders-old"}, backup="friday", **reference),
+            resource("Restore", "queue", queue={"name": "invoices", "as": "invoices-old"}, backup="friday", **reference),
+            resource("Restore", "plan", topic={"name": "orders", "as": "never"}, backup="friday", dryRun=True, **reference),
+            resource("Queue", "invoices-old", **reference),
+        ]
+        local = self.start("first", documents)
+        for line in ("Restore +topic +restored", "Restore +plan +planned", "Queue +invoices-old +unchanged", "Backup +friday +altered"):
+            self.assertRegex(local.log.read_text(), line)
+        self.assertEqual(self.ask(local, "topic", "consume", "orders-old", "--raw"), "an order\n")
+        self.assertIn("an invoice", self.ask(local, "queue", "browse", "invoices-old"))
+        self.ask(local, "topic", "delete", "orders-old", "--yes")
+        local.stop()
+
+        local = self.start("first", documents)
+        self.assertRegex(local.log.read_text(), "Restore +topic +unchanged")
+        self.assertNotRegex(self.ask(local, "topic", "list"), "orders-old|never")
+
     def test_the_new_administrator_gets_into_a_restored_secured_cluster(self):
         self.back_up(security={})
         local = self.start("second", manifests(security={}, restore={"from": FOLDER, "backup": "friday"}))

@@ -37,7 +37,12 @@ enum Verb {
     Operator(operator::args::Args),
     /// Wait until a broker's pod carries its rack
     #[command(hide = true)]
-    AwaitRack { file: PathBuf },
+    AwaitRack {
+        file: PathBuf,
+        /// Has no effect. A build that cannot restore a cluster refuses it, so its broker does not start empty
+        #[arg(long, hide = true)]
+        will_restore: bool,
+    },
     /// Wait until the broker of this pod may stop
     #[command(hide = true)]
     PreStop(verb::pre_stop::Args),
@@ -141,7 +146,7 @@ fn dispatch(args: Args) -> anyhow::Result<()> {
         Verb::Broker(args) => verb::broker::run(args),
         Verb::Health(args) => runtime::one_thread(verb::health::run(args)),
         Verb::Operator(args) => verb::operator::run(args),
-        Verb::AwaitRack { file } => verb::operator::await_rack(&file),
+        Verb::AwaitRack { file, .. } => verb::operator::await_rack(&file),
         Verb::PreStop(args) => runtime::one_thread(verb::pre_stop::run(args)),
         Verb::Local(args) => verb::local::run(args),
         Verb::Forward(args) => runtime::one_thread(verb::forward::run(args)),

@@ -2,12 +2,14 @@
 
 use anyhow::Result;
 use api::admin::Health;
+use crds::backup::Backup;
 use crds::broker_cluster::{BrokerStatus, Roll};
 use crds::condition::READY;
 use crds::consumer_group::ConsumerGroup;
 use crds::event_contract::EventContract;
 use crds::exchange::Exchange;
 use crds::queue::Queue;
+use crds::restore::Restore;
 use crds::schema::Schema;
 use crds::topic::Topic;
 use crds::user::User;
@@ -103,6 +105,8 @@ impl Cluster {
             ApiResource::erase::<User>(&()),
             ApiResource::erase::<Schema>(&()),
             ApiResource::erase::<EventContract>(&()),
+            ApiResource::erase::<Backup>(&()),
+            ApiResource::erase::<Restore>(&()),
         ];
         let (mut all, params) = (Vec::<DynamicObject>::new(), ListParams::default());
         let spec = &self.object.spec;

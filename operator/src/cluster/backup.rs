@@ -2,12 +2,12 @@
 
 use api::admin::{self, BackupState};
 use crds::broker_cluster::{BACKUP_HEALTHY, BackupStatus};
-use crds::condition::Finding;
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
-use k8s_openapi::jiff::Timestamp;
+use crds::condition::{Finding, Summary};
 
 use super::pass::Pass;
 use super::view::View;
+use crate::declared::Cause;
+use crate::status::time;
 
 /// Each write of the status starts another reconcile, so the times follow the points only this often.
 const REFRESH_SECONDS: i64 = 300;
@@ -17,17 +17,22 @@ pub(super) fn report(pass: &mut Pass<'_>, view: &View) {
         pass.status.backup = None;
         return;
     }
+    if view.lacks_backup {
+        let message =
+            "the brokers' image ignores spec.backup: set a newer spec.image, or remove spec.backup";
+        let cause = Cause::new("BackupUnsupported", message);
+        pass.findings
+            .push(cause.finding(BACKUP_HEALTHY, Some(false)));
+        // A roll under way may bring the newer image.
+        if matches!(pass.state, Some(Summary::Ready { .. })) {
+            pass.state = Some(cause.stalled());
+        }
+        return;
+    }
     if let Some(seen) = &view.backup {
         pass.status.backup = Some(window(pass.status.backup.take(), seen));
     }
     pass.findings.push(finding(view.backup.as_ref()));
-}
-
-/// A status keeps whole seconds.
-pub(super) fn time(time_ms: i64) -> Option<Time> {
-    Timestamp::from_second(time_ms.div_euclid(1000))
-        .ok()
-        .map(Time)
 }
 
 /// Both times are rounded into the window.
@@ -67,10 +72,7 @@ fn finding(seen: Option<&admin::BackupStatus>) -> Finding {
         BackupState::Stale => ("Stale", "the newest point is overdue"),
         BackupState::Failing => ("Failing", "points cannot be written"),
         BackupState::Collided => ("Collided", "a copy of this cluster writes to its timeline"),
-        BackupState::Unknown => (
-            "NotObserved",
-            "no broker tells the state of the backup; an image below feature level 10 takes none",
-        ),
+        BackupState::Unknown => ("NotObserved", "no broker tells the state of the backup"),
     };
     Finding {
         kind: BACKUP_HEALTHY,

@@ -53,6 +53,9 @@ pub(super) const RACK: &str = "millrace.dev/rack";
 /// On a pod: `true` once [`RACK`] is final.
 pub(super) const PLACED: &str = "millrace.dev/placed";
 
+/// The name of a pod's first init container.
+pub(super) const AWAIT_RACK: &str = "await-rack";
+
 /// Label of an external listener's Services: its name.
 pub(super) const LISTENER: &str = "millrace.dev/listener";
 

@@ -16,7 +16,7 @@ use super::validated::{self, Cluster};
 use super::view::View;
 use super::{
     Brokers, apply, config, default_requests, fallback, live_config, made, peer_tls, quorum,
-    restore, retained, scale_in, spread, storage, volumes,
+    restore, retained, scale_in, spread, storage, store_guard, volumes,
 };
 use crate::desk::Note;
 use crate::error::{Doing, Error};
@@ -85,6 +85,7 @@ pub(super) async fn run(
     }
     if let Some(before) = &before {
         cluster.restart = cluster.restart.or_else(|| before.restart.clone());
+        store_guard::step(pass, view, &mut cluster, before);
     }
     cluster.requires_peer_tls = peer_tls::is_required(before.as_ref(), pass.status.peer_tls, view);
     cluster.gates_pods = spread::needs_gate(&pass.status, view);

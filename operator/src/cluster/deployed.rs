@@ -1,6 +1,8 @@
 //! The cluster as its StatefulSet describes it. Pods are placed, restarted and reported by this and
 //! not by the spec, so that they are looked after while the spec is refused or unreadable.
 
+use std::collections::BTreeMap;
+
 use crds::broker_cluster::{Resources, UserIds};
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::Pod;
@@ -46,6 +48,8 @@ pub(super) struct Deployed {
     pub(super) has_plain_listeners: bool,
     pub(super) requires_peer_tls: bool,
     pub(super) users_secret: Option<String>,
+    /// The Secret of each volume that has one.
+    pub(super) secret_volumes: BTreeMap<String, String>,
     /// Name of the ConfigMap in the pod template.
     pub(super) config_map: Option<String>,
     /// Size in the claim template.
@@ -115,6 +119,9 @@ impl Deployed {
             has_plain_listeners: port("kafka").is_some(),
             requires_peer_tls: tls::requires_peer_tls(&pod),
             users_secret: volume("users").and_then(|v| v.secret.as_ref()?.secret_name.clone()),
+            secret_volumes: (pod.volumes.iter().flatten())
+                .filter_map(|v| Some((v.name.clone(), v.secret.as_ref()?.secret_name.clone()?)))
+                .collect(),
             config_map: config_map::mounted(&pod).map(str::to_owned),
             claim_size: (spec.volume_claim_templates.iter().flatten())
                 .find_map(storage::request)

@@ -1,30 +1,41 @@
 //! A cluster that is restored from a backup: its status, and which of its pods may restart. Sends no request.
 //!
-//! The brokers refuse every change until the data is laid out, so the other kinds wait by themselves.
+//! The other kinds wait until `status.restore` says that the cluster serves the restored data.
 
 use api::admin::{self, ClusterRestore};
 use crds::broker_cluster::{
     BrokerClusterStatus, RESTORE_HELD, RESTORED, RestorePhase, RestoreStatus,
 };
 use crds::condition::{Finding, Summary};
-use k8s_openapi::api::core::v1::Pod;
+use k8s_openapi::api::core::v1::{ContainerStatus, Pod};
 
 use super::deployed::Deployed;
 use super::pass::Pass;
 use super::view::View;
-use super::{backup, store_config};
+use super::{build, store_config};
+use crate::declared::Cause;
 use crate::roller;
+use crate::status::time;
 
 #[cfg(test)]
 mod tests;
 
 const RESTORING: &str = "Restoring";
 const BLOCKED: &str = "RestoreBlocked";
+const HAS_OWN_DATA: &str = "HasOwnData";
+/// The exit code of a command line that the program does not understand.
+const USAGE_ERROR: i32 = 2;
 
 /// By the brokers' last answer, which may be from an earlier reconcile.
 pub(super) fn is_under_way(status: &BrokerClusterStatus) -> bool {
     let phase = status.restore.as_ref().map(|restore| restore.phase);
     matches!(phase, Some(RestorePhase::Preparing | RestorePhase::Copying))
+}
+
+/// Whether the cluster serves restored data.
+pub(super) fn is_open(status: &BrokerClusterStatus) -> bool {
+    let phase = status.restore.as_ref().map(|restore| restore.phase);
+    matches!(phase, Some(RestorePhase::Held | RestorePhase::Finished))
 }
 
 /// Runs before the steps that wait for a restore.
@@ -36,24 +47,50 @@ pub(super) fn observe(pass: &mut Pass<'_>, view: &View) {
     }
 }
 
-/// Runs after the brokers' state is summed up, and replaces that while they restore.
+/// Runs after the brokers' state is summed up. A cluster with `spec.restore` is not ready without the restored data.
 pub(super) fn report(pass: &mut Pass<'_>, view: &View) {
+    let is_asked = pass.object.spec.restore.is_some();
     let problem = view.restore.as_ref().and_then(|of| of.problem.as_deref());
+    let unsupported = unsupported(view).filter(|_| is_asked);
     if let Some(status) = &pass.status.restore {
         pass.findings.extend(findings(status, problem));
+        let (reason, message) = describe(status, problem);
         if pending(view).is_some() {
-            let (reason, message) = describe(status, problem);
             pass.state = Some(Summary::Reconciling { reason, message });
+        } else if is_asked && status.phase == RestorePhase::Ignored {
+            let message = format!(
+                "{message}; remove spec.restore to keep that data, or restore into a BrokerCluster with another name"
+            );
+            pass.state = Some(Cause::new(HAS_OWN_DATA, message).stalled());
         }
-    } else if pass.object.spec.restore.is_some() {
-        pass.findings.push(Finding {
-            kind: RESTORED,
-            holds: None,
-            reason: "NotObserved".to_owned(),
-            message: "no broker tells of a restore; an image below feature level 10 makes none"
-                .to_owned(),
-        });
+    } else if let Some(cause) = &unsupported {
+        pass.findings.push(cause.finding(RESTORED, Some(false)));
+    } else if is_asked {
+        let cause = Cause::new("NotObserved", "no broker tells of the restore");
+        pass.findings.push(cause.finding(RESTORED, None));
+        if matches!(pass.state, Some(Summary::Ready { .. })) {
+            pass.state = Some(Cause::new(RESTORING, cause.message).reconciling());
+        }
     }
+    if let Some(cause) = unsupported {
+        pass.state = Some(cause.stalled());
+    }
+}
+
+/// An image without restores refuses an argument of the init container, before a broker can start empty.
+fn unsupported(view: &View) -> Option<Cause> {
+    let statuses = view.pods.iter().filter_map(|pod| pod.status.as_ref());
+    let mut inits = statuses.flat_map(|status| status.init_container_statuses.iter().flatten());
+    let has_refused = |container: &ContainerStatus| {
+        let mut states = container.state.iter().chain(&container.last_state);
+        let end = states.find_map(|state| state.terminated.as_ref());
+        container.name == build::AWAIT_RACK && end.is_some_and(|end| end.exit_code == USAGE_ERROR)
+    };
+    let image = &inits.find(|container| has_refused(container))?.image;
+    let message = format!(
+        "the image {image} cannot restore a cluster, so its brokers do not start: remove spec.image, or set a newer one"
+    );
+    Some(Cause::new("RestoreUnsupported", message))
 }
 
 /// While the brokers restore, an outdated pod restarts only if that may correct the restore. It then needs no permit,
@@ -95,7 +132,7 @@ fn status(seen: &ClusterRestore) -> Option<RestoreStatus> {
     Some(RestoreStatus {
         phase,
         percent,
-        point: seen.point.as_ref().and_then(|of| backup::time(of.time_ms)),
+        point: seen.point.as_ref().and_then(|of| time(of.time_ms)),
     })
 }
 
@@ -112,11 +149,15 @@ fn describe(status: &RestoreStatus, problem: Option<&str>) -> (&'static str, Str
             (RESTORED, format!("the cluster was restored{point}"))
         }
         RestorePhase::Ignored => (
-            "HasOwnData",
+            HAS_OWN_DATA,
             "the volumes had data, so nothing was restored".to_owned(),
         ),
     };
     match problem {
+        Some(problem) if status.phase == RestorePhase::Ignored => {
+            (reason, format!("{message}; {problem}"))
+        }
+        Some(problem) if reason == HAS_OWN_DATA => (reason, format!("{message}; {problem}")),
         Some(problem) => (BLOCKED, format!("{message}; {problem}")),
         None => (reason, message),
     }

@@ -59,12 +59,31 @@ impl Purpose {
         }
     }
 
+    pub(super) fn key(self, suffix: &str) -> String {
+        format!("{}{suffix}", self.prefix())
+    }
+
     /// Those of the keys and of the CA.
-    fn folders(self) -> [&'static str; 2] {
+    pub(super) fn folders(self) -> [&'static str; 2] {
         match self {
             Self::Own => FOLDERS[0],
             Self::Restore => FOLDERS[1],
         }
+    }
+
+    /// `secrets` are those of the keys and of the CA.
+    pub(super) fn secret_folders(self, secrets: [Option<String>; 2]) -> Vec<SecretFolder> {
+        let ([keys, ca], [keys_secret, ca_secret]) = (self.folders(), secrets);
+        let folder = |name: &'static str, field: &str, secret: Option<String>| {
+            secret.map(|secret| SecretFolder {
+                name,
+                secret,
+                field: format!("spec.{}.{field}", self.field()),
+                is_ca: name == ca,
+            })
+        };
+        let keys = folder(keys, "secretName", keys_secret).into_iter();
+        keys.chain(folder(ca, "caSecretName", ca_secret)).collect()
     }
 }
 
@@ -77,18 +96,8 @@ pub(crate) fn stores(spec: &BrokerClusterSpec) -> Vec<(Purpose, &ObjectStore)> {
 pub(crate) fn secret_folders(spec: &BrokerClusterSpec) -> Vec<SecretFolder> {
     let mut folders = Vec::new();
     for (purpose, store) in stores(spec) {
-        let [keys, ca] = purpose.folders();
-        for (name, field, secret) in [
-            (keys, "secretName", &store.secret_name),
-            (ca, "caSecretName", &store.ca_secret_name),
-        ] {
-            folders.extend(secret.clone().map(|secret| SecretFolder {
-                name,
-                secret,
-                field: format!("spec.{}.{field}", purpose.field()),
-                is_ca: name == ca,
-            }));
-        }
+        let secrets = [store.secret_name.clone(), store.ca_secret_name.clone()];
+        folders.extend(purpose.secret_folders(secrets));
     }
     folders
 }
@@ -156,6 +165,12 @@ pub(crate) fn properties(
         set(prefix, "timeline", restore.timeline.clone());
     }
     properties
+}
+
+/// Whether a configuration file names a store of either purpose.
+pub(super) fn has_store(file: &BTreeMap<String, String>) -> bool {
+    let purposes = [Purpose::Own, Purpose::Restore];
+    purposes.iter().any(|of| file.contains_key(&of.key("url")))
 }
 
 /// The keys of a configuration file that choose what is restored.

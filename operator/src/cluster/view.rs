@@ -11,7 +11,7 @@ use kube::{Api, ResourceExt};
 use super::build::config_map;
 use super::deployed::Deployed;
 use super::live_config::Properties;
-use super::{ownership, pods, probe};
+use super::{ownership, pods, probe, store_config};
 use crate::CLUSTER_LABEL;
 use crate::desk::Desk;
 use crate::error::{Doing, Error};
@@ -31,8 +31,10 @@ pub(super) struct View {
     /// Absent if the brokers did not list them.
     pub(super) topics: Option<Vec<admin::Topic>>,
     pub(super) shards: Option<Vec<admin::Shard>>,
-    /// Asked for only with `spec.backup`.
+    /// Asked for only if the spec or a configuration file has an object store.
     pub(super) backup: Option<admin::BackupStatus>,
+    /// The broker that was asked is of a build without object stores.
+    pub(super) lacks_backup: bool,
     /// Asked for only if the spec or the status has a restore. Brokers answer before they serve.
     pub(super) restore: Option<admin::ClusterRestore>,
     /// The certificates that each broker uses.
@@ -55,24 +57,31 @@ impl View {
             shards = client.shards().await.ok();
             (admin, seen) = (Some(client), Some(cluster));
         }
-        let (mut backup, mut restore) = (None, None);
-        if let Some(client) = admin.as_ref().filter(|_| object.spec.backup.is_some()) {
-            backup = Box::pin(client.backup()).await.ok();
-        }
+        let labelled = ListParams::default().labels(&format!("{CLUSTER_LABEL}={name}"));
+        let maps: Api<ConfigMap> = Api::namespaced(desk.client.clone(), &namespace);
+        let maps = maps.list(&labelled).await;
+        let mut config_maps = maps.doing("list the ConfigMaps")?.items;
+        config_maps.retain(|map| ownership::is_of(&name, &map.metadata));
         let was_restored = (object.status.as_ref()).is_some_and(|of| of.restore.is_some());
+        let has_store = was_restored
+            || object.spec.object_store.is_some()
+            || (config_maps.iter().filter_map(config_map::properties))
+                .any(|file| store_config::has_store(&file));
+        let (mut backup, mut lacks_backup, mut restore) = (None, false, None);
+        if let Some(client) = admin.as_ref().filter(|_| has_store) {
+            match Box::pin(client.backup()).await {
+                Ok(status) => backup = Some(status),
+                Err(error) => lacks_backup = error.unknown_part().is_some(),
+            }
+        }
         if (was_restored || object.spec.restore.is_some())
             && let Ok(client) = desk.directory.admin(&namespace, &name)
         {
             restore = Box::pin(client.cluster_restore()).await.ok();
         }
-        let labelled = ListParams::default().labels(&format!("{CLUSTER_LABEL}={name}"));
         let claims: Api<PersistentVolumeClaim> = Api::namespaced(desk.client.clone(), &namespace);
         let claims = claims.list(&labelled).await;
         let claims = claims.doing("list the volumes' claims")?.items;
-        let maps: Api<ConfigMap> = Api::namespaced(desk.client.clone(), &namespace);
-        let maps = maps.list(&labelled).await;
-        let mut config_maps = maps.doing("list the ConfigMaps")?.items;
-        config_maps.retain(|map| ownership::is_of(&name, &map.metadata));
         Ok(Self {
             pods: pods::list(&desk.client, &namespace, &name).await?,
             name,
@@ -84,6 +93,7 @@ impl View {
             topics,
             shards,
             backup,
+            lacks_backup,
             restore,
             answers,
         })

@@ -60,6 +60,15 @@ pub(crate) async fn refused_uses(
         .uses)
 }
 
+pub(crate) async fn refusals_of(
+    uses: Vec<Use>,
+    namespace: &str,
+    around: Surroundings<'_>,
+) -> Result<Vec<Refusal>, Error> {
+    let found = judge_uses(uses, namespace, around.cluster, around.brokers).await?;
+    Ok(found.refusals)
+}
+
 /// For the topics that a resource makes beside its own object. Each has as many partitions as the largest of `sources`.
 pub(crate) async fn topic_demands(
     field: &'static str,

@@ -58,7 +58,7 @@ impl Installation {
         self.watched.contains(namespace)
     }
 
-    pub(super) fn can_see(&self, owner: &Owner) -> bool {
+    pub(crate) fn can_see(&self, owner: &Owner) -> bool {
         is_same_installation(&self.id, &owner.installation) && self.watches(&owner.namespace)
     }
 

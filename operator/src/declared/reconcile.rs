@@ -13,13 +13,14 @@ use super::claim::Record;
 use super::confinement::{judge_uses, tenant_of};
 use super::mandate::{Mandate, Standing, mandate, refused};
 use super::ownership::Claim;
+use super::reach::{Reached, Unreached, reach};
 use super::{
     Cause, Claimants, Declared, Health, History, Installation, Report, Surroundings, conditions,
     is_paused, manifest, name_of,
 };
 use crate::controller::Reconciler;
 use crate::desk::{Desk, Note};
-use crate::directory::{Name, allows};
+use crate::directory::Name;
 use crate::error::{API_SERVER_REFUSED, Error};
 use crate::finalizer;
 use crate::parsed::{Invalid, Parsed};
@@ -34,8 +35,6 @@ const STALLED: Duration = Duration::from_secs(60);
 const CONFIRM: Duration = Duration::from_secs(5);
 /// Wait for a cluster that is not there or not up; the drift detection usually comes first.
 const CLUSTER: Duration = Duration::from_secs(15);
-
-type Reached = (Arc<Parsed<BrokerCluster>>, Admin);
 
 /// What a reconcile writes into the status.
 pub(super) struct Outcome<S> {
@@ -171,53 +170,14 @@ impl<K: Declared> Declarer<K> {
 
     /// The resource's cluster and its brokers, or the reason why it cannot use them.
     fn reach(&self, object: &K) -> Result<Reached, Box<Outcome<K::Status>>> {
-        let stall = |reason, message: String| {
-            let summary = Cause::new(reason, message).stalled();
-            Box::new(Outcome::unobserved(object, summary))
-        };
-        let wait = |reason, message: String| {
-            let cause = Cause::new(reason, message);
+        let (directory, (own, _)) = (&self.desk.directory, name_of(object));
+        reach(directory, &self.installation, object.cluster(), &own).map_err(|unreached| {
+            let Unreached { summary, health } = *unreached;
             Box::new(Outcome {
-                health: Health::absent(cause.clone()),
-                ..Outcome::unobserved(object, cause.reconciling())
+                health,
+                ..Outcome::unobserved(object, summary)
             })
-        };
-        let ((namespace, name), (own, _)) = (object.cluster(), name_of(object));
-        if !self.installation.watches(namespace) {
-            let watched = &self.installation.watched;
-            let message = format!(
-                "spec.clusterRef.namespace: this operator watches only {watched}; add {namespace} to the chart's \
-                 watchNamespaces, or move the resource to {namespace}"
-            );
-            return Err(stall("NamespaceNotWatched", message));
-        }
-        let Some(cluster) = self.desk.directory.cluster(namespace, name) else {
-            let message = format!("there is no BrokerCluster {name} in the namespace {namespace}");
-            return Err(wait("ClusterNotFound", message));
-        };
-        if !allows(&cluster, &own) {
-            let message = format!(
-                "spec.clusterRef.namespace: add {own} to spec.allowedNamespaces of BrokerCluster {namespace}/{name}"
-            );
-            return Err(stall("NamespaceNotAllowed", message));
-        }
-        // A paused cluster does not stop, whatever its spec says.
-        let is_down = |cluster: &BrokerCluster| {
-            let stop = cluster.status.as_ref().and_then(|s| s.stop.as_ref());
-            stop.is_some_and(|stop| stop.is_down())
-        };
-        match self.desk.directory.admin(namespace, name) {
-            Ok(brokers) => Ok((cluster, brokers)),
-            Err(_) if cluster.valid().is_some_and(is_down) => {
-                let reason = "ClusterStopped";
-                let message = format!("BrokerCluster {namespace}/{name} is stopped");
-                Err(Box::new(Outcome {
-                    health: Health::absent(Cause::new(reason, &message)),
-                    ..Outcome::unobserved(object, Summary::Stopped { reason, message })
-                }))
-            }
-            Err(_) => Err(wait("ClusterNotReady", format!("no broker of {name} runs"))),
-        }
+        })
     }
 
     /// Converges as far as the limits of the resource's namespace allow.

@@ -20,7 +20,7 @@ use kube::ResourceExt;
 use tokio::time::{Instant, sleep};
 
 use super::layout::Layout;
-use super::manifest::{Located, Manifests, Problem};
+use super::manifest::{Document, Located, Manifests, Problem};
 use super::private;
 use super::report::Report;
 use crate::declared::{Declared, is_paused};
@@ -31,6 +31,7 @@ use crate::plan::topic::Plan;
 use crate::plan::{self, Refusal};
 use crate::{queue, topic};
 
+mod archive;
 mod group;
 mod owner;
 mod registry;
@@ -54,6 +55,8 @@ enum Failure {
     File(#[from] private::Error),
     #[error(transparent)]
     Certificate(#[from] pki::Error),
+    #[error("{0}; give the Restore another name for another attempt")]
+    Restore(String),
 }
 
 impl From<Refusal> for Failure {
@@ -84,6 +87,16 @@ pub(super) async fn apply(
         let detail = format!("{brokers} brokers");
         run.report
             .row("BrokerCluster", &resource.name_any(), "serving", &detail);
+    }
+    // First, so that a Topic or a Queue of the new name adopts the restored object.
+    for restore in &manifests.restores {
+        let result = run.restore(&restore.resource).await;
+        run.show(
+            "Restore",
+            &restore.document,
+            &restore.resource.name_any(),
+            result,
+        );
     }
     for schema in manifests.schemas_in_order() {
         match manifests.schema_declaration(schema) {
@@ -129,6 +142,15 @@ pub(super) async fn apply(
             Err(problem) => run.problems.push(problem),
         }
     }
+    for backup in &manifests.backups {
+        let result = run.backup(&backup.resource).await;
+        run.show(
+            "Backup",
+            &backup.document,
+            &backup.resource.name_any(),
+            result,
+        );
+    }
     let made = run.administrator().await;
     made.map_err(|failure| super::Error::Administrator(failure.to_string()))?;
     if run.problems.is_empty() {
@@ -160,15 +182,18 @@ impl<W: Write> Run<'_, W> {
         name: &str,
         result: Result<Row, Failure>,
     ) {
+        if let Ok((word, _)) = &result {
+            self.claims.add(located, word);
+        }
+        self.show(kind, &located.document, name, result);
+    }
+
+    fn show(&mut self, kind: &str, document: &Document, name: &str, result: Result<Row, Failure>) {
         let failure = match result {
-            Ok((result, detail)) => {
-                self.claims.add(located, result);
-                return self.report.row(kind, name, result, &detail);
-            }
+            Ok((result, detail)) => return self.report.row(kind, name, result, &detail),
             Err(failure) => failure,
         };
         self.report.row(kind, name, "refused", &failure.to_string());
-        let document = &located.document;
         match failure {
             Failure::Refused(refusals) => {
                 let problem =

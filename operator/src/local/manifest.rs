@@ -11,11 +11,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use crds::backup::Backup;
 use crds::broker_cluster::BrokerCluster;
 use crds::consumer_group::ConsumerGroup;
 use crds::event_contract::EventContract;
 use crds::exchange::Exchange;
 use crds::queue::Queue;
+use crds::restore::Restore;
 use crds::schema::Schema;
 use crds::topic::Topic;
 use crds::user::User;
@@ -60,6 +62,8 @@ pub struct Manifests {
     pub users: Vec<Located<User>>,
     pub schemas: Vec<Located<Schema>>,
     pub contracts: Vec<Located<EventContract>>,
+    pub backups: Vec<Located<Backup>>,
+    pub restores: Vec<Located<Restore>>,
     /// Those of all files, whichever cluster they are for.
     secrets: Arc<Secrets>,
     config_maps: Arc<Vec<Document>>,
@@ -231,6 +235,8 @@ impl Manifests {
             + self.users.len()
             + self.schemas.len()
             + self.contracts.len()
+            + self.backups.len()
+            + self.restores.len()
     }
 
     #[must_use]

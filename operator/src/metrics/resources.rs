@@ -55,6 +55,8 @@ impl Collector for Resources {
         conditions.add(&self.users, now);
         conditions.add(&self.schemas, now);
         conditions.add(&self.contracts, now);
+        conditions.add(&self.backups, now);
+        conditions.add(&self.restores, now);
         conditions.encode(&mut encoder)?;
         let all = self.clusters.store.state();
         clusters::encode(all.iter().filter_map(|c| c.valid()), now, &mut encoder)?;

@@ -8,6 +8,7 @@ use crds::consumer_group::ConsumerGroup;
 use crds::event_contract::{Consumer, EventContract};
 use crds::exchange::Exchange;
 use crds::queue::{Queue, QueueType};
+use crds::restore::Restore;
 use crds::schema::{Schema, unqualified};
 use crds::topic::Topic;
 use crds::user::{self, Acl, Operation, ResourceType, User};
@@ -79,6 +80,27 @@ impl Footprint for Queue {
         let source = text(&arguments, "x-source-topic");
         all.extend(source.map(|topic| of("arguments", Name::Topic(topic), Reads)));
         all.extend(checked_by(text(&arguments, SUBJECT_ARGUMENT)));
+        all
+    }
+}
+
+impl Footprint for Restore {
+    fn uses(&self) -> Vec<Use> {
+        let mut all = Vec::new();
+        if let Some(topic) = &self.spec.topic {
+            all.push(of("topic.as", Name::Topic(topic.new_name.clone()), Changes));
+            all.push(of("topic.name", Name::Topic(topic.name.clone()), Reads));
+        }
+        if let Some(queue) = &self.spec.queue {
+            let (vhost, name) = (queue.vhost.clone(), queue.new_name.clone());
+            // The queue may be a stream, which has a topic.
+            let topic = match vhost.as_str() {
+                "/" => Name::Topic(name.clone()),
+                _ => Name::StreamTopic(format!("{vhost}.{name}")),
+            };
+            all.push(of("queue.vhost", Name::Queue { vhost, name }, Changes));
+            all.push(of("queue.as", topic, Changes));
+        }
         all
     }
 }

@@ -100,7 +100,7 @@ spec:
                   x-kubernetes-preserve-unknown-fields: true
                 description: |-
                   Other queue arguments by their AMQP names: strings, numbers, booleans, lists or tables. Only x-expires,
-                  x-max-length-bytes, x-overflow and x-dead-letter-strategy can change.
+                  x-max-length-bytes, x-overflow, x-dead-letter-strategy and x-tiering* can change.
                 maxProperties: 64
                 type: object
               clusterRef:
@@ -276,6 +276,33 @@ spec:
                   One consumer gets all messages, and the next takes over when it leaves.
                   Immutable.
                 type: boolean
+              tiering:
+                description: |-
+                  Keeps older messages in the cluster's objectStore. Stream only. Its removal is refused until arguments has
+                  x-tiering-delete-on-disable: true, which deletes the messages that are only there.
+                properties:
+                  localBytes:
+                    description: |-
+                      Bytes of each partition that stay on the brokers (local.retention.bytes). Absent: the cluster's default, or else
+                      the whole retention.
+                    maxLength: 32
+                    pattern: >-
+                      ^([0-9]{1,15}(\.[0-9]{1,9})?(Ki|k)?|[0-7]?[0-9]{1,12}(\.[0-9]{1,9})?Mi?|[0-7]?[0-9]{1,9}(\.[0-9]{1,9})?Gi?|[0-7]?[0-9]{1,6}(\.[0-9]{1,9})?Ti?|[0-7]?[0-9]{1,3}(\.[0-9]{1,9})?Pi?)$
+                    x-kubernetes-int-or-string: true
+                    x-kubernetes-validations:
+                    - message: tiering.localBytes must be above 0, like 1048576, 500M or 10Gi
+                      rule: quantity(string(self)).isGreaterThan(quantity('0'))
+                  localTime:
+                    description: |-
+                      Time for which records stay on the brokers (local.retention.ms). Absent: the cluster's default, or else the
+                      whole retention.
+                    maxLength: 32
+                    pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                    type: string
+                    x-kubernetes-validations:
+                    - message: tiering.localTime must be at least 1s and below 292 years, like 90s, 6h or 1h30m
+                      rule: duration(self) >= duration('1s') && duration(self) <= duration('2562047h')
+                type: object
               type:
                 default: Quorum
                 description: |-
@@ -367,6 +394,12 @@ spec:
             - fieldPath: .arguments
               message: state either spec.schema or the arguments x-schema-*
               rule: "!(has(self.schema)) || !has(dyn(self).arguments) || !['x-schema-check', 'x-schema-mode', 'x-schema-subject'].exists(k, optional.of(dyn(self).arguments)[k].hasValue())"
+            - fieldPath: .tiering
+              message: tiering needs type Stream
+              rule: self.type == 'Stream' || !has(self.tiering)
+            - fieldPath: .arguments
+              message: state either spec.tiering or the arguments x-tiering and x-tiering-local-*
+              rule: "!(has(self.tiering)) || !has(dyn(self).arguments) || !['x-tiering', 'x-tiering-local-ms', 'x-tiering-local-bytes'].exists(k, optional.of(dyn(self).arguments)[k].hasValue())"
             - fieldPath: .arguments
               message: >-
                 type, deadLetter, deliveryLimit, maxLength and messageTtl are fields of their
@@ -590,7 +623,7 @@ spec:
                   x-kubernetes-preserve-unknown-fields: true
                 description: |-
                   Other queue arguments by their AMQP names: strings, numbers, booleans, lists or tables. Only x-expires,
-                  x-max-length-bytes, x-overflow and x-dead-letter-strategy can change.
+                  x-max-length-bytes, x-overflow, x-dead-letter-strategy and x-tiering* can change.
                 maxProperties: 64
                 type: object
               clusterRef:
@@ -766,6 +799,33 @@ spec:
                   One consumer gets all messages, and the next takes over when it leaves.
                   Immutable.
                 type: boolean
+              tiering:
+                description: |-
+                  Keeps older messages in the cluster's objectStore. Stream only. Its removal is refused until arguments has
+                  x-tiering-delete-on-disable: true, which deletes the messages that are only there.
+                properties:
+                  localBytes:
+                    description: |-
+                      Bytes of each partition that stay on the brokers (local.retention.bytes). Absent: the cluster's default, or else
+                      the whole retention.
+                    maxLength: 32
+                    pattern: >-
+                      ^([0-9]{1,15}(\.[0-9]{1,9})?(Ki|k)?|[0-7]?[0-9]{1,12}(\.[0-9]{1,9})?Mi?|[0-7]?[0-9]{1,9}(\.[0-9]{1,9})?Gi?|[0-7]?[0-9]{1,6}(\.[0-9]{1,9})?Ti?|[0-7]?[0-9]{1,3}(\.[0-9]{1,9})?Pi?)$
+                    x-kubernetes-int-or-string: true
+                    x-kubernetes-validations:
+                    - message: tiering.localBytes must be above 0, like 1048576, 500M or 10Gi
+                      rule: quantity(string(self)).isGreaterThan(quantity('0'))
+                  localTime:
+                    description: |-
+                      Time for which records stay on the brokers (local.retention.ms). Absent: the cluster's default, or else the
+                      whole retention.
+                    maxLength: 32
+                    pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                    type: string
+                    x-kubernetes-validations:
+                    - message: tiering.localTime must be at least 1s and below 292 years, like 90s, 6h or 1h30m
+                      rule: duration(self) >= duration('1s') && duration(self) <= duration('2562047h')
+                type: object
               type:
                 default: Quorum
                 description: |-
@@ -857,6 +917,12 @@ spec:
             - fieldPath: .arguments
               message: state either spec.schema or the arguments x-schema-*
               rule: "!(has(self.schema)) || !has(dyn(self).arguments) || !['x-schema-check', 'x-schema-mode', 'x-schema-subject'].exists(k, optional.of(dyn(self).arguments)[k].hasValue())"
+            - fieldPath: .tiering
+              message: tiering needs type Stream
+              rule: self.type == 'Stream' || !has(self.tiering)
+            - fieldPath: .arguments
+              message: state either spec.tiering or the arguments x-tiering and x-tiering-local-*
+              rule: "!(has(self.tiering)) || !has(dyn(self).arguments) || !['x-tiering', 'x-tiering-local-ms', 'x-tiering-local-bytes'].exists(k, optional.of(dyn(self).arguments)[k].hasValue())"
             - fieldPath: .arguments
               message: >-
                 type, deadLetter, deliveryLimit, maxLength and messageTtl are fields of their

@@ -370,6 +370,16 @@ fn a_name_in_a_contract_that_the_manifests_lack_gets_a_warning() {
 }
 
 #[test]
+fn a_restore_into_a_declared_topic_gets_a_warning() {
+    let restore = resource("Restore", "r", "topic: {name: a, as: b}, backup: nightly");
+    let backup = resource("Backup", "nightly", "keep: 24h");
+    assert_eq!(piped(restore.clone() + &backup), right(2));
+    let (code, text) = piped(restore + &resource("Topic", "b", "partitions: 1"));
+    assert_eq!(code, 0);
+    assert!(text.contains("after the Restore is ready"), "{text}");
+}
+
+#[test]
 fn the_proxy_keys_are_judged_by_the_listeners_on_kubernetes() {
     let secured = "  security: {}\n  listeners: {external: [{name: office, type: LoadBalancer, kafka: {port: 9095}}]}\n";
     for (listeners, sources, fault) in [

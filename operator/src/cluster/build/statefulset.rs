@@ -300,7 +300,7 @@ fn spread(cluster: &Cluster) -> Vec<TopologySpreadConstraint> {
 
 fn await_rack(cluster: &Cluster) -> Container {
     Container {
-        name: "await-rack".to_owned(),
+        name: super::AWAIT_RACK.to_owned(),
         image: Some(cluster.image.clone()),
         image_pull_policy: Some(cluster.image_pull_policy.clone()),
         command: Some(vec![BINARY.to_owned()]),

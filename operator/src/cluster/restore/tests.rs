@@ -87,3 +87,36 @@ fn a_restoring_broker_restarts_only_for_a_correction() {
         assert_eq!(found, expected, "{url} {image} {phase:?} {problem:?}");
     }
 }
+
+#[test]
+fn an_image_that_would_start_empty_fails_in_the_init_container_and_is_named() {
+    let arguments = |spec: Value| {
+        let set = statefulset::build(&validated(spec)).unwrap();
+        let pod = set.spec.unwrap().template.spec.unwrap();
+        pod.init_containers.unwrap().remove(0).args.unwrap()
+    };
+    let restoring = arguments(json!({ "restore": { "from": { "url": "s3://a" } } }));
+    assert_eq!(restoring.last().unwrap(), "--will-restore");
+    assert_eq!(arguments(json!({})).len(), restoring.len() - 1);
+
+    let cause = |state: Value, before: i32| {
+        let init = json!({
+            "name": "await-rack", "image": "old", "imageID": "", "ready": false, "restartCount": 1,
+            "state": state, "lastState": { "terminated": { "exitCode": before } },
+        });
+        let pod = json!({ "status": { "initContainerStatuses": [init] } });
+        unsupported(&View {
+            pods: vec![serde_json::from_value(pod).unwrap()],
+            ..View::default()
+        })
+    };
+    let waiting = json!({ "waiting": { "reason": "CrashLoopBackOff" } });
+    assert!(
+        cause(waiting.clone(), 2)
+            .unwrap()
+            .message
+            .contains("image old")
+    );
+    assert_eq!(cause(waiting, 137), None);
+    assert_eq!(cause(json!({ "terminated": { "exitCode": 0 } }), 2), None);
+}

@@ -3,12 +3,14 @@
 use std::collections::BTreeMap;
 
 use crds::admission::Admission;
+use crds::backup::Backup;
 use crds::broker_cluster::BrokerCluster;
 use crds::cluster_ref::ClusterRef;
 use crds::consumer_group::ConsumerGroup;
 use crds::event_contract::EventContract;
 use crds::exchange::Exchange;
 use crds::queue::Queue;
+use crds::restore::Restore;
 use crds::schema::Schema;
 use crds::topic::Topic;
 use crds::user::User;
@@ -17,7 +19,7 @@ use serde::de::DeserializeOwned;
 use super::{Document, Located, Problem, metadata};
 use crate::tenancy::{Footprint as _, Use};
 
-pub(super) const KINDS: [&str; 8] = [
+pub(super) const KINDS: [&str; 10] = [
     "BrokerCluster",
     "Topic",
     "Queue",
@@ -26,6 +28,8 @@ pub(super) const KINDS: [&str; 8] = [
     "User",
     "Schema",
     "EventContract",
+    "Backup",
+    "Restore",
 ];
 /// Memory of one resource as JSON. An API server stores at most 1.5 MiB of text.
 const RESOURCE_BYTES_MAX: usize = 16 << 20;
@@ -39,6 +43,8 @@ pub(super) enum Resource {
     User(Box<Located<User>>),
     Schema(Box<Located<Schema>>),
     Contract(Box<Located<EventContract>>),
+    Backup(Box<Located<Backup>>),
+    Restore(Box<Located<Restore>>),
 }
 
 impl Resource {
@@ -52,12 +58,14 @@ impl Resource {
             Self::User(located) => &located.document,
             Self::Schema(located) => &located.document,
             Self::Contract(located) => &located.document,
+            Self::Backup(located) => &located.document,
+            Self::Restore(located) => &located.document,
         }
     }
 
     pub(super) fn uses(&self) -> Vec<Use> {
         match self {
-            Self::Cluster(_) => Vec::new(),
+            Self::Cluster(_) | Self::Backup(_) => Vec::new(),
             Self::Topic(located) => located.resource.uses(),
             Self::Queue(located) => located.resource.uses(),
             Self::Exchange(located) => located.resource.uses(),
@@ -65,6 +73,7 @@ impl Resource {
             Self::User(located) => located.resource.uses(),
             Self::Schema(located) => located.resource.uses(),
             Self::Contract(located) => located.resource.uses(),
+            Self::Restore(located) => located.resource.uses(),
         }
     }
 
@@ -84,6 +93,8 @@ impl Resource {
             Self::User(located) => Some(&located.resource.spec.cluster_ref),
             Self::Schema(located) => Some(&located.resource.spec.cluster_ref),
             Self::Contract(located) => Some(&located.resource.spec.cluster_ref),
+            Self::Backup(located) => Some(&located.resource.spec.cluster_ref),
+            Self::Restore(located) => Some(&located.resource.spec.cluster_ref),
         }
     }
 }
@@ -135,6 +146,8 @@ impl Judge {
             "User" => self.admit(document).map(Resource::User),
             "Schema" => self.admit(document).map(Resource::Schema),
             "EventContract" => self.admit(document).map(Resource::Contract),
+            "Backup" => self.admit(document).map(Resource::Backup),
+            "Restore" => self.admit(document).map(Resource::Restore),
             _ => {
                 let (group, kinds) = (crds::GROUP, KINDS.join(", "));
                 refuse(

@@ -1,11 +1,13 @@
 //! What must hold over all resources together: a name stands for one thing, and there is one
 //! cluster that everything belongs to.
 
+use crds::backup::Backup;
 use crds::broker_cluster::BrokerCluster;
 use crds::consumer_group::ConsumerGroup;
 use crds::event_contract::EventContract;
 use crds::exchange::Exchange;
 use crds::queue::Queue;
+use crds::restore::Restore;
 use crds::schema::Schema;
 use crds::topic::Topic;
 use crds::user::User;
@@ -15,6 +17,7 @@ use super::document::Document;
 use super::resource::Resource;
 use super::{Located, Manifests, Place, Problem, Seen, access, brokers};
 use crate::cluster::volumes;
+use crate::plan;
 use crate::tenancy::{self, Effect, Use};
 
 /// The resources as those of one cluster. Adds to `problems` what is wrong with them together.
@@ -32,12 +35,16 @@ pub(super) fn judge(resources: Vec<Resource>, problems: &mut Vec<Problem>) -> Ma
             Resource::User(located) => set.user(*located),
             Resource::Schema(located) => set.schema(*located),
             Resource::Contract(located) => set.contract(*located),
+            Resource::Backup(located) => set.backup(*located),
+            Resource::Restore(located) => set.restore(*located),
         }
     }
     set.check_references();
     set.check_users();
     set.doubt_destinations();
     set.doubt_contracts();
+    set.problems.extend(set.manifests.without_store());
+    set.doubt_restores();
     set.manifests.doubtful.extend(foreign);
     problems.append(&mut set.problems);
     set.manifests
@@ -223,6 +230,22 @@ impl Builder {
         self.manifests.contracts.push(located);
     }
 
+    fn backup(&mut self, located: Located<Backup>) {
+        let Located { resource, document } = &located;
+        self.reference(&resource.spec.cluster_ref.name, document);
+        if let Err(refusal) = plan::backup::check_namespace(resource) {
+            let field = format!("spec.{}", refusal.field);
+            self.problems
+                .push(document.problem(&field, refusal.message));
+        }
+        self.manifests.backups.push(located);
+    }
+
+    fn restore(&mut self, located: Located<Restore>) {
+        self.reference(&located.resource.spec.cluster_ref.name, &located.document);
+        self.manifests.restores.push(located);
+    }
+
     fn check_users(&mut self) {
         let cluster = self.manifests.cluster.as_ref().map(|c| &c.resource);
         let users = self.manifests.users.iter();
@@ -330,6 +353,28 @@ impl Builder {
                     format!("no {object} here: check the name, unless the cluster has it"),
                 )
             }));
+        }
+    }
+
+    /// Local mode restores first. The operator may create the declared object first, and the restore is then refused.
+    fn doubt_restores(&mut self) {
+        for Located { resource, document } in &self.manifests.restores {
+            let asked = plan::restore::request(&resource.spec);
+            let (field, object) = match &asked.vhost {
+                Some(vhost) => (
+                    "spec.queue.as",
+                    broker_object("queue", &asked.new_name, vhost),
+                ),
+                None => ("spec.topic.as", format!("topic '{}'", asked.new_name)),
+            };
+            if self.objects.contains_key(&object) {
+                let reason = format!(
+                    "{object} is declared here too: on Kubernetes, apply its manifest after the Restore is ready"
+                );
+                self.manifests
+                    .doubtful
+                    .push(document.problem(field, reason));
+            }
         }
     }
 

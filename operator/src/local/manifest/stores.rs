@@ -1,6 +1,6 @@
 //! The inputs that local mode needs for the object stores of a BrokerCluster.
 
-use super::{Error, Located, Manifests, Place, Problem, refuse};
+use super::{Document, Error, Located, Manifests, Place, Problem, refuse};
 use crate::cluster::store_config;
 use crate::credential_key;
 use crate::local::store::Secrets;
@@ -16,6 +16,31 @@ impl Manifests {
         refusals
             .map(|of| document.problem(&format!("spec.{}.url", of.field), of.message))
             .collect()
+    }
+
+    /// Each Backup and Restore whose cluster is among the manifests, and lacks the field that it needs.
+    pub(super) fn without_store(&self) -> Vec<Problem> {
+        let Some(Located { resource, .. }) = &self.cluster else {
+            return Vec::new();
+        };
+        let spec = &resource.spec;
+        // `config` may set the same keys.
+        let lacks_backup =
+            spec.backup.is_none() && !spec.config.contains_key("millrace.backup.enable");
+        let lacks_store =
+            spec.object_store.is_none() && !spec.config.contains_key("millrace.object.store.url");
+        let backups = self.backups.iter().filter(|_| lacks_backup);
+        let restores = self.restores.iter().filter(|_| lacks_store);
+        let problem = |document: &Document, field: &str| {
+            let reason = format!(
+                "a {} needs spec.{field} in its BrokerCluster",
+                document.kind
+            );
+            document.problem("spec.clusterRef", reason)
+        };
+        let backups = backups.map(|of| problem(&of.document, "backup"));
+        let restores = restores.map(|of| problem(&of.document, "objectStore"));
+        backups.chain(restores).collect()
     }
 
     /// # Errors

@@ -26,6 +26,8 @@ fn series_follow_their_resources_and_end_with_them() {
         users: Watched::new().0,
         schemas: Watched::new().0,
         contracts: Watched::new().0,
+        backups: Watched::new().0,
+        restores: Watched::new().0,
         groups,
     }));
     let series = || -> Vec<String> {
@@ -107,6 +109,8 @@ fn an_objective_from_another_namespace_counts_where_the_cluster_allows_it() {
             users: Watched::new().0,
             schemas: Watched::new().0,
             contracts: Watched::new().0,
+            backups: Watched::new().0,
+            restores: Watched::new().0,
             groups,
         }));
         let mut text = String::new();

@@ -182,3 +182,11 @@ fn a_classic_resource_fits_a_quorum_queue_only_after_a_conversion() {
     assert_eq!(alteration(&classic, &have, &[]), Alteration::default());
     assert!(type_advice(&classic, &have).ends_with("set spec.type: Quorum"));
 }
+
+#[test]
+fn a_restored_queue_fits_a_resource_without_its_mark() {
+    let wanted = queue(json!({ "type": "Quorum" }));
+    let mut have = there(&wanted);
+    have.arguments.insert(RESTORED_FROM.to_owned(), json!("q"));
+    assert_eq!(alteration(&wanted, &have, &[]), Alteration::default());
+}

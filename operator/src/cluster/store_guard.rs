@@ -1,0 +1,126 @@
+//! Keeps the brokers on an object store that has the only copy of tiered records. Sends no request.
+//!
+//! The pod template keeps its keys and Secrets for such a store, and the other changes of the edit go on.
+
+use api::admin::TieringStatus;
+use crds::broker_cluster::CONFIRM_STORE_CHANGE;
+use kube::ResourceExt;
+
+use super::deployed::Deployed;
+use super::live_config::Properties;
+use super::pass::Pass;
+use super::restore;
+use super::store_config::Purpose;
+use super::validated::Cluster;
+use super::view::View;
+use crate::plan::Refusal;
+
+#[cfg(test)]
+mod tests;
+
+/// The reason why the brokers stay on a store.
+#[derive(Debug, PartialEq, Eq)]
+enum Need {
+    /// No broker has answered.
+    Unknown,
+    /// The number of partitions that read the store.
+    Partitions(u64),
+}
+
+pub(super) fn step(pass: &mut Pass<'_>, view: &View, cluster: &mut Cluster, before: &Deployed) {
+    let Some(running) = view.template_file(before) else {
+        return;
+    };
+    let generation = pass.object.metadata.generation.unwrap_or_default();
+    let confirmed = pass.object.annotations().get(CONFIRM_STORE_CHANGE);
+    if confirmed == Some(&generation.to_string())
+        || view.lacks_backup
+        || restore::is_under_way(&pass.status)
+    {
+        return;
+    }
+    let tiering = view.backup.as_ref().map(|seen| &seen.tiering);
+    let confirm = format!("annotate the cluster with {CONFIRM_STORE_CHANGE}={generation}");
+    for purpose in [Purpose::Own, Purpose::Restore] {
+        let is_read = match purpose {
+            // A cluster that waits for its restore has written nothing.
+            Purpose::Own => pass.object.spec.restore.is_none() || pass.status.restore.is_some(),
+            Purpose::Restore => restore::is_open(&pass.status),
+        };
+        if !is_read || !leaves(purpose, &running, &cluster.properties) {
+            continue;
+        }
+        if let Some(need) = need(purpose, tiering) {
+            keep(purpose, cluster, &running, before);
+            tell(pass, purpose, &need, &confirm);
+        }
+    }
+}
+
+/// Keys, a CA and a region may change, because they lead to the same objects.
+fn leaves(purpose: Purpose, running: &Properties, wanted: &Properties) -> bool {
+    let [url, endpoint] = ["url", "endpoint"].map(|suffix| purpose.key(suffix));
+    let differs = |key: &str| {
+        let [now, then] = [running, wanted].map(|of| of.get(key).map(|v| v.trim_end_matches('/')));
+        now != then
+    };
+    running.contains_key(&url) && (differs(&url) || differs(&endpoint))
+}
+
+fn need(purpose: Purpose, tiering: Option<&TieringStatus>) -> Option<Need> {
+    let partitions = match (purpose, tiering) {
+        (_, None) => return Some(Need::Unknown),
+        (Purpose::Own, Some(seen)) => seen.partitions,
+        (Purpose::Restore, Some(seen)) => seen.inherited_partitions,
+    };
+    (partitions > 0).then_some(Need::Partitions(partitions))
+}
+
+/// Gives `cluster` the store that the StatefulSet has now.
+fn keep(purpose: Purpose, cluster: &mut Cluster, running: &Properties, before: &Deployed) {
+    let prefix = purpose.key("");
+    let keys = running.iter().filter(|(key, _)| key.starts_with(&prefix));
+    cluster
+        .properties
+        .retain(|key, _| !key.starts_with(&prefix));
+    let keys = keys.map(|(key, value)| (key.clone(), value.clone()));
+    cluster.properties.extend(keys);
+    cluster.has_workload_identity |= running.contains_key(&purpose.key("workload.identity"));
+    let folders = &mut cluster.store_secrets;
+    folders.retain(|folder| !purpose.folders().contains(&folder.name));
+    let secrets = purpose
+        .folders()
+        .map(|name| before.secret_volumes.get(name).cloned());
+    // The order of the volumes is part of the template, and another order would restart the brokers.
+    let at = match purpose {
+        Purpose::Own => 0,
+        Purpose::Restore => folders.len(),
+    };
+    folders.splice(at..at, purpose.secret_folders(secrets));
+}
+
+fn tell(pass: &mut Pass<'_>, purpose: Purpose, need: &Need, confirm: &str) {
+    match (purpose, need) {
+        (_, Need::Unknown) => {
+            let field = purpose.field();
+            let message = format!(
+                "the change of spec.{field} waits until a broker tells whether the store has tiered records; to skip that, {confirm}"
+            );
+            pass.working("CheckingStore", message);
+        }
+        (Purpose::Restore, Need::Partitions(count)) => {
+            let message = format!(
+                "the brokers keep the store of spec.restore until the cluster is SelfContained: {count} partitions still read it"
+            );
+            pass.working("AwaitingSelfContained", message);
+        }
+        (Purpose::Own, Need::Partitions(count)) => pass.fault(Refusal {
+            field: purpose.field(),
+            reason: "StoreInUse",
+            message: format!(
+                "the brokers keep their store, because {count} partitions are tiered to it: undo the change, or end their \
+                 tiering. If the new store has a copy of all objects, {confirm}"
+            ),
+        }),
+    }
+}

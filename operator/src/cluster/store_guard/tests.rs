@@ -1,0 +1,75 @@
+use serde_json::{Value, json};
+
+use super::*;
+use crate::cluster::build::statefulset;
+use crate::cluster::validated::tests::validated;
+
+fn both() -> Value {
+    json!({
+        "objectStore": { "url": "s3://new", "secretName": "own", "caSecretName": "ca" },
+        "restore": { "from": { "url": "s3://old", "secretName": "old", "workloadIdentity": true }, "backup": "nightly" },
+    })
+}
+
+#[test]
+fn a_store_that_is_kept_restarts_no_broker() {
+    let running = validated(both());
+    let set = statefulset::build(&running).unwrap();
+    for (purpose, field, value) in [
+        (Purpose::Restore, "restore", Value::Null),
+        (Purpose::Own, "objectStore", Value::Null),
+        (
+            Purpose::Own,
+            "objectStore",
+            json!({ "url": "gs://other", "secretName": "other" }),
+        ),
+    ] {
+        let mut spec = both();
+        spec[field] = value;
+        let mut edited = validated(spec);
+        assert!(leaves(purpose, &running.properties, &edited.properties));
+        keep(
+            purpose,
+            &mut edited,
+            &running.properties,
+            &Deployed::of(&set),
+        );
+        assert_eq!(statefulset::build(&edited).unwrap(), set, "{field}");
+    }
+}
+
+#[test]
+fn only_another_place_leaves_the_store() {
+    let properties = |store: Value| validated(json!({ "objectStore": store })).properties;
+    let running = properties(json!({ "url": "s3://a/b", "secretName": "s3" }));
+    for (store, expected) in [
+        (
+            json!({ "url": "s3://a/b/", "secretName": "rotated", "region": "eu" }),
+            false,
+        ),
+        (json!({ "url": "s3://a/c" }), true),
+        (
+            json!({ "url": "s3://a/b", "endpoint": "https://minio" }),
+            true,
+        ),
+    ] {
+        let wanted = properties(store);
+        assert_eq!(
+            leaves(Purpose::Own, &running, &wanted),
+            expected,
+            "{wanted:?}"
+        );
+    }
+    assert!(!leaves(Purpose::Own, &properties(Value::Null), &running));
+}
+
+#[test]
+fn a_store_is_needed_unless_the_brokers_say_otherwise() {
+    let seen = TieringStatus {
+        partitions: 3,
+        ..TieringStatus::default()
+    };
+    assert_eq!(need(Purpose::Own, Some(&seen)), Some(Need::Partitions(3)));
+    assert_eq!(need(Purpose::Restore, Some(&seen)), None);
+    assert_eq!(need(Purpose::Restore, None), Some(Need::Unknown));
+}

@@ -1,0 +1,119 @@
+//! Finds the cluster that a resource names, and a client of its brokers.
+
+use std::sync::Arc;
+
+use api::client::Admin;
+use crds::broker_cluster::{BrokerCluster, RestorePhase};
+use crds::condition::Summary;
+
+use super::{Cause, Health, Installation};
+use crate::directory::{Directory, allows};
+use crate::parsed::Parsed;
+
+pub(crate) type Reached = (Arc<Parsed<BrokerCluster>>, Admin);
+
+/// Why a resource cannot use its cluster.
+pub(crate) struct Unreached {
+    pub(crate) summary: Summary,
+    pub(super) health: Health,
+}
+
+/// `own` is the namespace of the resource.
+pub(crate) fn reach(
+    directory: &Directory,
+    installation: &Installation,
+    (namespace, name): (&str, &str),
+    own: &str,
+) -> Result<Reached, Box<Unreached>> {
+    if !installation.watches(namespace) {
+        let watched = &installation.watched;
+        let message = format!(
+            "spec.clusterRef.namespace: this operator watches only {watched}; add {namespace} to the chart's \
+             watchNamespaces, or move the resource to {namespace}"
+        );
+        return Err(stall("NamespaceNotWatched", message));
+    }
+    let Some(cluster) = directory.cluster(namespace, name) else {
+        let message = format!("there is no BrokerCluster {name} in the namespace {namespace}");
+        return Err(wait("ClusterNotFound", message));
+    };
+    if !allows(&cluster, own) {
+        let message = format!(
+            "spec.clusterRef.namespace: add {own} to spec.allowedNamespaces of BrokerCluster {namespace}/{name}"
+        );
+        return Err(stall("NamespaceNotAllowed", message));
+    }
+    // A paused cluster does not stop, whatever its spec says.
+    let is_down = |cluster: &BrokerCluster| {
+        let stop = cluster.status.as_ref().and_then(|s| s.stop.as_ref());
+        stop.is_some_and(|stop| stop.is_down())
+    };
+    match directory.admin(namespace, name) {
+        Ok(_) if cluster.valid().is_some_and(awaits_restore) => {
+            let message =
+                format!("BrokerCluster {namespace}/{name} does not have the data of spec.restore");
+            Err(wait("ClusterNotRestored", message))
+        }
+        Ok(brokers) => Ok((cluster, brokers)),
+        Err(_) if cluster.valid().is_some_and(is_down) => {
+            let reason = "ClusterStopped";
+            let message = format!("BrokerCluster {namespace}/{name} is stopped");
+            Err(Box::new(Unreached {
+                health: Health::absent(Cause::new(reason, &message)),
+                summary: Summary::Stopped { reason, message },
+            }))
+        }
+        Err(_) => Err(wait("ClusterNotReady", format!("no broker of {name} runs"))),
+    }
+}
+
+/// An object that is created in such a cluster would be empty, and would look like the restored one.
+fn awaits_restore(cluster: &BrokerCluster) -> bool {
+    let restore = cluster.status.as_ref().and_then(|of| of.restore.as_ref());
+    let phase = restore.map(|restore| restore.phase);
+    cluster.spec.restore.is_some()
+        && !matches!(phase, Some(RestorePhase::Held | RestorePhase::Finished))
+}
+
+fn stall(reason: &'static str, message: String) -> Box<Unreached> {
+    Box::new(Unreached {
+        summary: Cause::new(reason, message).stalled(),
+        health: Health::unknown(),
+    })
+}
+
+fn wait(reason: &'static str, message: String) -> Box<Unreached> {
+    let cause = Cause::new(reason, message);
+    Box::new(Unreached {
+        health: Health::absent(cause.clone()),
+        summary: cause.reconciling(),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    #[test]
+    fn resources_wait_until_the_cluster_has_its_restored_data() {
+        let from = json!({ "from": { "url": "s3://old" } });
+        for (restore, phase, waits) in [
+            (&from, None, true),
+            (&from, Some("Copying"), true),
+            (&from, Some("Ignored"), true),
+            (&from, Some("Held"), false),
+            (&Value::Null, Some("Ignored"), false),
+            (&Value::Null, None, false),
+        ] {
+            let cluster = json!({
+                "apiVersion": "millrace.dev/v1alpha1", "kind": "BrokerCluster", "metadata": { "name": "main" },
+                "spec": { "storage": { "size": "1Gi" }, "restore": restore },
+                "status": { "restore": phase.map(|phase| json!({ "phase": phase, "percent": 0 })) },
+            });
+            let cluster = serde_json::from_value(cluster).unwrap();
+            assert_eq!(awaits_restore(&cluster), waits, "{restore} {phase:?}");
+        }
+    }
+}
