@@ -4,6 +4,7 @@
 
 import array
 import collections
+import itertools
 import sys
 
 from counts import Counts, Moment
@@ -82,6 +83,7 @@ class Checker:
         self.losses, self.outcomes = Losses(), Outcomes()
         self.agreement, self.revival = Agreement(0), Revival(0)
         self.retained: dict[str, set] = {}
+        self.local_starts: dict[str, int] = {}
         self.events = collections.Counter()
 
     def take(self, line: str) -> None:
@@ -230,6 +232,14 @@ class Checker:
     def on_retained(self, queue, n):
         self.retained[queue].add(int(n))
 
+    def on_tiered(self, partition, offset):
+        self.local_starts[partition] = int(offset)
+
+    def on_point(self):
+        for partition in sorted(self.known.keys() | self.somewhere.keys()):
+            if not self.local_starts.get(partition):
+                self.found.add("nothing was tiered", f"partition {partition}")
+
     def may_come(self, queue: str, n: int) -> None:
         if n > self.published.get(queue, -1):
             self.found.add("a message that nobody sent", f"{queue}: {n}")
@@ -294,13 +304,34 @@ class Checker:
             newest[producer] = max(before, value)
 
 
+def judged(lines) -> Checker:
+    checker = Checker()
+    for line in lines:
+        checker.take(line)
+    return checker
+
+
+def until(event: str, lines):
+    """Consumes the event too."""
+    return itertools.takewhile(lambda line: line.strip() != event, lines)
+
+
+def as_restored(lines):
+    """The history of the restored cluster: the events before the point, and those after the restore."""
+    yield from until("point", lines)
+    collections.deque(until("restored", lines), maxlen=0)
+    yield from lines
+
+
 def check(path) -> tuple[list[str], collections.Counter]:
     """What is wrong, and how many events of each kind there were, with how the counts of deliveries were judged."""
-    checker = Checker()
     with open(path) as lines:
-        for line in lines:
-            checker.take(line)
-    return checker.finish(), checker.events + checker.counts.judged
+        checker = judged(until("restored", lines))
+        wrong = checker.finish()
+        if checker.events["point"]:
+            lines.seek(0)
+            wrong += [f"in the restored cluster, {line}" for line in judged(as_restored(lines)).finish() if line not in wrong]
+    return wrong, checker.events + checker.counts.judged
 
 
 if __name__ == "__main__":

@@ -35,6 +35,7 @@ class Faults:
         # While two faults overlap, the first spares the broker that the second has as its victim.
         self.spared: int | None = None
         self.victim: int | None = None
+        self.is_tiered = False
         brokers.downtime_s = lambda: dice.choice([0, 0.2, 1, 3])
 
     # What befalls whom.
@@ -226,13 +227,25 @@ class Faults:
     def flip(self, broker: int) -> None:
         """The disk changes a byte of a closed segment. The broker finds it by itself, and has it from another again."""
         data, topic_id = self.brokers.directory / "data", self.brokers.topic_id(TOPIC)
-        closed: list = []
-        wait_for("a segment is closed", self.heal_s + SEGMENT_S,
-                 lambda: closed.extend(replicas.closed_segments(data, broker, topic_id)) or closed)
-        segment = self.dice.choice(closed)
-        whole = replicas.flip(segment, self.dice)
-        wait_for(f"{segment.parent.name}/{segment.name} of broker {broker} is whole again", self.heal_s + SCRUB_S,
-                 lambda: segment.read_bytes() == whole)
+        flipped: list = []
+
+        def flip_one() -> list:
+            # A tiered topic deletes its segments at any time.
+            with contextlib.suppress(FileNotFoundError):
+                if closed := replicas.closed_segments(data, broker, topic_id):
+                    segment = self.dice.choice(closed)
+                    flipped.extend((segment, replicas.flip(segment, self.dice)))
+            return flipped
+
+        def is_mended() -> bool:
+            try:
+                return segment.read_bytes() == whole
+            except FileNotFoundError:
+                return self.is_tiered
+
+        wait_for("a segment is closed", self.heal_s + SEGMENT_S, flip_one)
+        segment, whole = flipped
+        wait_for(f"{segment.parent.name}/{segment.name} of broker {broker} is whole again", self.heal_s + SCRUB_S, is_mended)
 
     def pause(self, broker: int) -> None:
         self.history.add("pause", broker)

@@ -29,6 +29,9 @@
     suspend / resume TIME                a full or slow disk holds clients up meanwhile
     expect TIME CAUSE SUBJECT...         these subjects must serve again
     usage CAUSE BROKER USED LIVE         the bytes on a disk after a drain, and the live ones
+    tiered PARTITION OFFSET              no disk has the records below that offset
+    point                                the backup has everything so far
+    restored                             the further events are from a cluster that is restored from that point
 
 An event is written after what it tells has happened, but for `send`, `publish`, `leave`, `finish`, `pause` and `copy`, which are
 written before."""

@@ -11,6 +11,7 @@ from collections.abc import Callable
 import schedule
 import uses
 from admin import Admin
+from backup import Backup, Store
 from brokers import PEER, Brokers
 from changes import Changes
 from disasters import RESERVE_BYTES, Disasters
@@ -41,7 +42,7 @@ def broker_keys(brokers: Brokers, options: argparse.Namespace) -> list[str]:
 
 
 class Injector:
-    def __init__(self, faults: Faults, options: argparse.Namespace) -> None:
+    def __init__(self, faults: Faults, options: argparse.Namespace, store: Store | None) -> None:
         self.faults, self.brokers, self.history, self.dice = faults, faults.brokers, faults.history, faults.dice
         self.overlap = options.overlap
         self.admin = Admin(self.brokers, options.heal)
@@ -51,7 +52,11 @@ class Injector:
                            [publisher.queue for publisher in faults.publishing])
         self.stage = Stage(faults, self.admin, self.watch)
         disasters, changes = Disasters(self.stage, options.backlog_mib << 20), Changes(self.stage)
-        self.owners = dict.fromkeys(schedule.DISASTERS, disasters) | dict.fromkeys(schedule.CHANGES, changes)
+        self.owners: dict[str, object] = {**dict.fromkeys(schedule.DISASTERS, disasters), **dict.fromkeys(schedule.CHANGES, changes)}
+        self.backup = Backup(self.stage, store, options.mixed) if store else None
+        if self.backup:
+            self.owners |= dict.fromkeys(schedule.OF_THE_STORE, self.backup)
+            faults.is_tiered = True
 
     def served_at(self) -> dict[str, float]:
         partitions = {f"{TOPIC}-{p}": min(producer.last_ack[p] for producer in self.faults.producing) for p in range(PARTITIONS)}
@@ -61,6 +66,8 @@ class Injector:
         if self.uses:
             self.uses.start()
             self.faults.shards.ids = [shard["id"] for shard in self.admin.get("shards") if shard["queues"]]
+        if self.backup:
+            self.backup.start()
         self.watch.start()
         self.watch.await_service("the-start")
 
@@ -104,6 +111,8 @@ class Injector:
             self.stage.afterwards.pop()()
 
     def finish(self) -> None:
+        if self.backup:
+            self.backup.finish()
         if self.uses:
             self.watch.stop()
             self.uses.finish()

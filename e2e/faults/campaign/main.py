@@ -14,11 +14,13 @@ and read back. Fails when
 - a TTL freezes after a step of the clock, or ends early by a short one,
 - a broker does not start by itself from what its death left, or does not find and mend what its disk changed,
 - a broker's health report disagrees with what the clients saw, or its disk use stays above the bound after a drain,
-- a use of --mixed has a wrong result, or a broker panics.
+- a use of --mixed has a wrong result, or a broker panics,
+- with --backup: nothing was tiered, the backup is damaged, or a cluster that is restored from it breaks one of those rules.
 
 Disks are also lost, restored from old copies and filled by a backlog. Brokers are removed and rebalanced, and topics and queues deleted."""
 
 import argparse
+import copy
 import os
 import pathlib
 import random
@@ -36,13 +38,14 @@ import checker
 import faults
 import replicas
 import schedule
+from backup import BACKUP_KEYS, Store
 from brokers import START_S, Brokers, Failure, wait_for
 from history import History
 from injector import Injector, broker_keys
 from load import (DELIVERY_TIMEOUT_S, PARTITIONS, PRODUCERS, QUEUES, READERS, RETAINING, SEGMENT_S, TOPIC, TWINS, WORKED,
                   WORKERS, Observing, Producing, Publishing, Reading, Working, drain, read_retained, read_to_the_end)
 
-EVERY = [*faults.EVERY, *schedule.DISASTERS, *schedule.CHANGES]
+EVERY = [*faults.EVERY, *schedule.DISASTERS, *schedule.CHANGES, *schedule.OF_THE_STORE]
 
 
 def prepare(brokers: Brokers, retain: bool) -> None:
@@ -57,7 +60,34 @@ def prepare(brokers: Brokers, retain: bool) -> None:
     connection.close()
 
 
-def campaign(brokers: Brokers, history: History, a, dice: random.Random) -> list[str]:
+def read_back(brokers: Brokers, history: History, retain: bool) -> tuple[int, dict[str, int]]:
+    """The number of records, and that of the messages of each queue."""
+    found = read_to_the_end(brokers, history)
+    delivered = {queue: drain(brokers, history, queue) for queue in (*QUEUES, *WORKED, *TWINS.values())}
+    if retain:
+        history.add("retains", RETAINING)
+        read_retained(brokers, history)
+    return found, delivered
+
+
+def restore(injector: Injector, history: History, a) -> list[str]:
+    """Verifies the backup, and reads everything back from a cluster that is restored from it."""
+    history.add("restored")
+    try:
+        injector.backup.store.verify()
+        with injector.backup.restored(broker_keys(injector.brokers, a)) as (brokers, admin):
+            found, delivered = read_back(brokers, history, a.retain)
+            print(f"the restored cluster has {found} records, and the messages {delivered}")
+            if injector.uses:
+                uses = copy.copy(injector.uses)
+                uses.brokers, uses.admin = brokers, admin
+                uses.read_back()
+    except Failure as e:
+        return [f"the restore: {e}"]
+    return []
+
+
+def campaign(brokers: Brokers, history: History, a, dice: random.Random, store: Store | None) -> list[str]:
     brokers.start(max(START_S, a.heal))
     prepare(brokers, a.retain)
     producing = [Producing(brokers, history, i, a.rate / PRODUCERS, int(max(1, a.heal / 30) * 1000)) for i in range(PRODUCERS)]
@@ -68,7 +98,7 @@ def campaign(brokers: Brokers, history: History, a, dice: random.Random) -> list
     for client in clients:
         client.start()
     inflicted = faults.Faults(brokers, history, clients, a.heal, dice)
-    injector = Injector(inflicted, a)
+    injector = Injector(inflicted, a, store)
     try:
         injector.start()
         until = time.monotonic() + a.seconds
@@ -91,23 +121,23 @@ def campaign(brokers: Brokers, history: History, a, dice: random.Random) -> list
     wait_for("all brokers are dead", 5, lambda: brokers.deaths >= deaths + brokers.count)
     wait_for("everything serves again after the last death", a.heal, brokers.whole)
     wait_for("all brokers are ready after the last death", a.heal, lambda: all(map(brokers.ready, range(brokers.count))))
-    found = read_to_the_end(brokers, history)
-    delivered = {queue: drain(brokers, history, queue) for queue in (*QUEUES, *WORKED, *TWINS.values())}
-    if a.retain:
-        history.add("retains", RETAINING)
-        read_retained(brokers, history)
+    if store:
+        injector.backup.take_last_point()
+    found, delivered = read_back(brokers, history, a.retain)
     injector.read_back()
     wait_for("all replicas are in sync after the last death", a.heal, brokers.whole)
     placed = injector.comparable_partitions()
+    tiered = tuple(injector.backup.topic_ids()) if store else ()
     brokers.stop()
+    unrestored = restore(injector, history, a) if store else []
     history.close()
     tell(producing, publishing, working, found, delivered, inflicted, brokers)
     wrong, events = checker.check(history.path)
     print(f"judged: {dict(sorted(events.items()))}")
-    differing, compared = replicas.differences(brokers.directory / "data", placed)
+    differing, compared = replicas.differences(brokers.directory / "data", placed, tiered)
     print(f"{compared} partitions compared byte by byte over {brokers.count} brokers, "
           f"members of shards found equal {inflicted.shards.compared} times")
-    return wrong + differing + injector.panics() + ([] if compared else ["no partition was compared"])
+    return unrestored + wrong + differing + injector.panics() + ([] if compared else ["no partition was compared"])
 
 
 def tell(producing, publishing, working, found, delivered, inflicted, brokers) -> None:
@@ -138,13 +168,16 @@ def arguments() -> argparse.Namespace:
     p.add_argument("--tls", action="store_true", help="TLS between the brokers and for all clients")
     p.add_argument("--overlap", type=float, default=0, metavar="SHARE", help="share of the faults that get a second one, from 0 to 1")
     p.add_argument("--mixed", action="store_true", help="adds transactions, a share group, retries, parked keys, a ledger, a stream and a fed queue")
+    p.add_argument("--backup", action="store_true", help="backs up and tiers to an S3 server behind a faulty proxy, and checks a restore at the end")
     p.add_argument("--backlog-mib", type=int, default=192, help="size of the backlog that fills the disks")
     p.add_argument("--config", action="append", default=[], metavar="KEY=VALUE", help="a further key for all brokers")
     a = p.parse_args()
-    possible = schedule.possible(EVERY, a.brokers)
+    possible = schedule.possible(EVERY, a.brokers, a.backup)
     a.faults = a.faults or possible
     if unknown := set(a.faults) - set(EVERY):
         p.error(f"no fault is called {', '.join(sorted(unknown))}")
+    if not a.backup and (of_the_store := set(a.faults) & set(schedule.OF_THE_STORE)):
+        p.error(f"{', '.join(sorted(of_the_store))} needs --backup")
     if impossible := set(a.faults) - set(possible):
         p.error(f"{', '.join(sorted(impossible))} needs --brokers 5")
     return a
@@ -161,10 +194,11 @@ def main() -> int:
     try:
         brokers.network.up()
         brokers.configure(own_disks=any(name in (*faults.OF_DISKS, "backlog_fills_disks") for name in a.faults))
-        brokers.add_keys(broker_keys(brokers, a))
+        store = Store(brokers) if a.backup else None
+        brokers.add_keys([*([*store.keys(), *BACKUP_KEYS] if store else []), *broker_keys(brokers, a)])
         if a.tls:
             brokers.secure()
-        wrong = campaign(brokers, history, a, random.Random(a.seed))
+        wrong = campaign(brokers, history, a, random.Random(a.seed), store)
     except Failure as e:
         wrong = [str(e)]
     finally:

@@ -2,6 +2,7 @@
 
 import collections
 import hashlib
+import os
 import pathlib
 import random
 
@@ -10,10 +11,11 @@ CHUNK = 1 << 20
 LENGTH_AT, LENGTH_BYTES, UNCHECKED_BYTES = 8, 4, 21
 
 
-def differences(data: pathlib.Path, placed: dict[str, list[int]] | None = None) -> tuple[list[str], int]:
+def differences(data: pathlib.Path, placed: dict[str, list[int]] | None = None, tiered: tuple[str, ...] = ()) -> tuple[list[str], int]:
     """What differs, and how many partitions were compared. The brokers must have stopped.
 
-    With `placed`, only the partitions with those directory names are compared, each on its brokers."""
+    With `placed`, only the partitions with those directory names are compared, each on its brokers. The replicas of
+    the topics with the ids `tiered` are compared from the highest of their local starts."""
     replicas = collections.defaultdict(lambda: collections.defaultdict(list))
     for log in sorted(data.glob("broker-*/partitions/*/*.log")):
         if placed is None or log.parent.name in placed:
@@ -23,17 +25,25 @@ def differences(data: pathlib.Path, placed: dict[str, list[int]] | None = None) 
     brokers = [directory.name for directory in data.glob("broker-*") if directory.is_dir()]
     for partition, by_broker in replicas.items():
         holders = brokers if placed is None else [f"broker-{broker}" for broker in placed[partition]]
-        digests = {broker: digest(by_broker[broker]) for broker in holders}
+        start = max(first_offset(by_broker[broker]) for broker in holders) if partition.startswith(tiered) else 0
+        digests = {broker: digest(by_broker[broker], start) for broker in holders}
         if len(set(digests.values())) > 1:
             sizes = {broker: size for broker, (_, size) in digests.items()}
             wrong.append(f"replicas of {partition} differ: bytes {sizes}")
     return wrong, len(replicas)
 
 
-def digest(logs: list[pathlib.Path]) -> tuple[str, int]:
+def first_offset(logs) -> int:
+    return min((int(log.stem) for log in logs), default=0)
+
+
+def digest(logs: list[pathlib.Path], start: int = 0) -> tuple[str, int]:
     seen, size = hashlib.blake2b(), 0
     for log in logs:
         with open(log, "rb") as f:
+            while (head := f.read(LENGTH_AT + LENGTH_BYTES)) and int.from_bytes(head[:LENGTH_AT], "big") < start:
+                f.seek(int.from_bytes(head[LENGTH_AT:], "big"), os.SEEK_CUR)
+            f.seek(-len(head), os.SEEK_CUR)
             while piece := f.read(CHUNK):
                 seen.update(piece)
                 size += len(piece)

@@ -1,4 +1,4 @@
-"""The checkers of health, disk use, revival, excused losses and the mixed load. Each accepts a sound history, and catches a planted fault."""
+"""The checkers of health, disk use, revival, excused losses, the mixed load and restores. Each accepts a sound history, and catches a planted fault."""
 
 import collections
 import pathlib
@@ -9,9 +9,10 @@ import unittest
 import flips
 import health
 import revival
+import replicas
 import schedule
 import space
-from checker import Checker
+from checker import Checker, check
 from outcomes import COMPACTED_PARTITIONS, transaction_keys
 
 MIB = 1 << 20
@@ -198,6 +199,44 @@ class MixedLoad(Case):
         for use, planted, rule in PLANTED:
             with self.subTest(use=use, rule=rule):
                 self.catches(rule, [f"use {use} {event}" for event in SOUND[use] + planted])
+
+
+class Restores(unittest.TestCase):
+    BEFORE = ["send 0 2", "ack 0 0 1 0", "ack 0 0 2 1", "publish q 1", "confirm q 1", "publish q 2", "confirm q 2", "finish q 2", "settle q 2"]
+    READ_BACK = ["final 0 0 0 1", "final 0 1 0 2", "deliver q 1"]
+
+    def judge(self, restored, original=READ_BACK, tiered=("tiered 0 1",)):
+        with tempfile.NamedTemporaryFile("w") as file:
+            print(*self.BEFORE, *tiered, "point", *original, "restored", *restored, sep="\n", file=file, flush=True)
+            return [line.split(":")[0] for line in check(file.name)[0]]
+
+    def test_a_whole_restore_is_accepted(self):
+        self.assertEqual(self.judge(self.READ_BACK), [])
+
+    def test_planted_faults_are_caught(self):
+        first, second, message = self.READ_BACK
+        for restored, rule in (([first, message], "an acknowledged record was lost"), ([first, second], "a confirmed message was lost"),
+                               ([*self.READ_BACK, "deliver q 2"], "a message came again after its acknowledgement"), ([], "nothing to judge")):
+            with self.subTest(rule=rule):
+                self.assertIn(f"in the restored cluster, {rule}", self.judge(restored))
+
+    def test_a_restore_does_not_excuse_a_loss_of_the_original(self):
+        self.assertEqual(self.judge(self.READ_BACK, original=self.READ_BACK[:2]), ["a confirmed message was lost"])
+
+    def test_a_run_that_tiered_nothing_is_caught(self):
+        for tiered in ([], ["tiered 0 0"]):
+            self.assertEqual(self.judge(self.READ_BACK, tiered=tiered), ["nothing was tiered"])
+
+    def test_tiered_replicas_are_compared_from_their_common_start(self):
+        def differences(*logs):
+            with tempfile.TemporaryDirectory() as directory:
+                for broker, (start, bodies) in enumerate(logs):
+                    (partition := pathlib.Path(directory, f"broker-{broker}/partitions/id-0")).mkdir(parents=True)
+                    batches = (offset.to_bytes(8) + (1).to_bytes(4) + bytes([body]) for offset, body in enumerate(bodies, start))
+                    (partition / f"{start:020}.log").write_bytes(b"".join(batches))
+                return len(replicas.differences(pathlib.Path(directory), {"id-0": [0, 1]}, ("id",))[0])
+
+        self.assertEqual([differences((0, b"abcd"), (2, tail)) for tail in (b"cd", b"cx", b"c")], [0, 1, 1])
 
 
 class Faults(unittest.TestCase):

@@ -1,4 +1,4 @@
-"""An HTTP proxy on loopback that makes a store misbehave."""
+"""An HTTP proxy that makes a store misbehave."""
 
 import collections
 import contextlib
@@ -20,10 +20,10 @@ class Proxy(http.server.ThreadingHTTPServer):
 
     request_queue_size = 128
 
-    def __init__(self, upstream_port: int, tls: ssl.SSLContext | None = None) -> None:
-        super().__init__(("127.0.0.1", 0), Handler)
+    def __init__(self, upstream_port: int, tls: ssl.SSLContext | None = None, address: str = "127.0.0.1") -> None:
+        super().__init__((address, 0), Handler)
         self.upstream_port, self.tls = upstream_port, tls
-        self.endpoint = f"{'https' if tls else 'http'}://127.0.0.1:{self.server_port}"
+        self.endpoint = f"{'https' if tls else 'http'}://{address}:{self.server_port}"
         # The share of requests that gets each of FAULTS.
         self.rates: dict[str, float] = {}
         # Every connection is closed without an answer.

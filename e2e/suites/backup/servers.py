@@ -52,7 +52,7 @@ def installed(*command: object) -> str:
 @functools.cache
 def seaweedfs() -> int:
     """The port of an S3 server that has BUCKET."""
-    programs, folder = installed(HERE / "../../lib/conda", "seaweedfs", "seaweedfs=4.18"), scratch()
+    programs, folder = installed(HERE / "seaweedfs"), scratch()
     keys = {"accessKey": S3_KEYS["AWS_ACCESS_KEY_ID"], "secretKey": S3_KEYS["AWS_SECRET_ACCESS_KEY"]}
     user = {"name": "millrace", "credentials": [keys], "actions": ["Read", "Write", "List"]}
     (folder / "s3.json").write_text(json.dumps({"identities": [user]}))

@@ -2,8 +2,10 @@
 
 import functools
 import json
+import tempfile
 import time
 import unittest
+from pathlib import Path
 
 from broker import DEADLINE_S, PROMPT, Broker, Refused, event, send, until
 from confluent_kafka import TIMESTAMP_LOG_APPEND_TIME
@@ -147,6 +149,20 @@ def ledger(topic):
     topic.shows("a", "b", topic=f"{topic.name}.inbox")
 
 
+def tiers(topic):
+    topic.send("a")
+    topic.shows("a")
+    topic_id = topic.broker.admin("GET", f"topics/{topic.name}")["id"]
+    first_segment = Path(topic.broker.folder.name, f"data/partitions/{topic_id}-0/{0:020}.log")
+    assert first_segment.parent.exists()
+    until("the local deletion", lambda: not first_segment.exists())
+    assert topic.ids() == ["a"]
+    for kind in {"stream", "fed"} & set(topic.settings):
+        assert first_delivery(topic, kind) == "a"
+    if "ledger" in topic.settings:
+        topic.shows("a", topic=f"{topic.name}.inbox")
+
+
 FEATURES = {
     "compaction": Feature(compacts, {"cleanup.policy": "compact"}, {"segment.ms": 20, "min.cleanable.dirty.ratio": 0.01}),
     "retention": Feature(deletes, {"retention.ms": 100 * 365 * 24 * HOUR_MS}, {"retention.ms": 1}),
@@ -162,12 +178,14 @@ FEATURES = {
     "stream": Feature(lambda topic: delivers(topic, "stream"), {"stream": True}),
     "fed-queue": Feature(lambda topic: delivers(topic, "fed"), {"fed": True}),
     "ledger": Feature(ledger, {"ledger": True}),
+    "tiering": Feature(tiers, {"remote.storage.enable": "true"}, {"local.retention.ms": 1, "segment.ms": 20, "file.delete.delay.ms": 0}),
 }
 
 
 class Pairs(unittest.TestCase):
     def test_topic(self):
-        broker = Broker(PROMPT)
+        store = self.enterContext(tempfile.TemporaryDirectory())
+        broker = Broker(PROMPT | {"millrace.object.store.url": f"file://{store}"})
         self.addCleanup(broker.close)
-        problems = table(functools.partial(Topic, broker), FEATURES, [])
+        problems = table(functools.partial(Topic, broker), FEATURES, [("compaction", "tiering")])
         self.assertEqual(len(problems), 0, "\n".join(["", *problems]))
