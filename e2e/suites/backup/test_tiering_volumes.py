@@ -62,6 +62,7 @@ def write(cluster, count):
         end(turn % 2, turn % 5 != 3)
         producers[turn % 2].begin_transaction()
     for which in range(2):
+        fill(which)
         end(which, True)
     return {partition: sorted(records) for partition, records in committed.items()}
 
