@@ -79,6 +79,7 @@ impl Local {
         log_start: Offset,
         now_ms: i64,
     ) -> Result<(), Error> {
+        self.drop_unproven(log_start, now_ms)?;
         let mut batches = Vec::new();
         for run in runs {
             batches.extend(batch::split(run)?);

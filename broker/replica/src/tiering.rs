@@ -114,6 +114,18 @@ impl Local {
         Ok(())
     }
 
+    /// Empties a follower's log that ends at its leader's local start with records that it has not seen decided.
+    ///
+    /// The leader has no epoch to compare them with. They may be of another history, and so may their producers and transactions.
+    pub(crate) fn drop_unproven(&mut self, leader_start: Offset, now_ms: i64) -> Result<(), Error> {
+        let (start, end) = (self.log.start_offset(), self.log.end_offset());
+        let is_detached = self.tier.is_some() && start < end && end == leader_start;
+        match is_detached && self.machine.last_stable_offset() < end {
+            true => self.start_over(end, now_ms),
+            false => Ok(()),
+        }
+    }
+
     fn continues(&self, tier: Tier) -> bool {
         let start = self.log.start_offset();
         match tier.manifest {

@@ -205,3 +205,22 @@ fn a_replica_that_started_over_asks_for_its_producers_until_it_has_stored_them()
     let known = local.machine().producers().active().map(|known| known.id);
     assert_eq!(Vec::from_iter(known), [2, 3]);
 }
+
+#[test]
+fn a_follower_forgets_the_producers_of_a_tail_that_its_leader_cannot_compare() {
+    for (high_watermark, producers, lacks_below) in [(2, 0, Some(Offset(6))), (6, 6, None)] {
+        let directory = tempfile::tempdir().unwrap();
+        let mut local = filled(directory.path(), high_watermark);
+        local.set_tier(tier(0, 6, 4));
+        let answer = Answer::Records {
+            from: Offset(6),
+            high_watermark: Offset(6),
+            log_start: Offset(6),
+            batches: Vec::new(),
+        };
+        assert!(local.fetched(Epoch(3), answer, 0).0);
+        assert_eq!(range(&local), (6, 6));
+        assert_eq!(local.machine().producers().active().count(), producers);
+        assert_eq!(local.lacks_producers().map(|of| of.1), lacks_below);
+    }
+}

@@ -38,6 +38,8 @@ impl Expiry {
         let live = slabs.iter().filter(|slab| slab.to > self.tier.start.0);
         let mut rest = self.unstored_bytes + live.clone().map(|slab| slab.bytes).sum::<u64>();
         for slab in live {
+            // A hole at the log's start has no record to keep, and would stop every reader.
+            start = start.max(Offset(slab.from).min(self.deletable_end));
             rest -= slab.bytes;
             let is_surplus = self.retention.bytes.is_some_and(|max| rest >= max);
             if slab.to > self.deletable_end.0 || !(is_surplus || self.is_too_old(slab)) {
@@ -140,6 +142,16 @@ mod tests {
         assert_eq!(expiry.due(&slabs([0; 3])), Offset(20));
         expiry.tier.start = Offset(25);
         assert_eq!(expiry.due(&slabs([0; 3])), Offset(25));
+    }
+
+    #[test]
+    fn a_hole_goes_when_no_slab_is_left_before_it() {
+        let due = |times_ms| {
+            let mut slabs = slabs(times_ms);
+            slabs.remove(1);
+            expiry(Some(100), None).due(&slabs).0
+        };
+        assert_eq!([[900, 0, 900], [0, 0, 900]].map(due), [0, 20]);
     }
 
     #[test]
