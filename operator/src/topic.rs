@@ -14,7 +14,7 @@ use crate::desk::Note;
 use crate::error::{Doing, Error, found};
 use crate::plan::Facts;
 use crate::plan::NEEDS_LEVEL;
-use crate::plan::topic::{Plan, plan};
+use crate::plan::topic::{Plan, plan, untiered};
 use crate::tenancy::quota::{self, Demand};
 use crate::tenancy::{Effect, Name, Use};
 
@@ -119,8 +119,13 @@ impl Declared for Topic {
         let name = self.broker_name();
         if let Plan::Create(spec) = plan(&self.spec, seen.topic.as_ref(), facts, managed(self))? {
             let put = brokers.declare_topic(name, &spec).await;
-            seen.topic = Some(put.doing("create the topic")?.object);
-            return Ok(Applied::default());
+            let topic = put.doing("create the topic")?.object;
+            let refusals = untiered(&self.spec, &topic).into_iter().collect();
+            seen.topic = Some(topic);
+            return Ok(Applied {
+                refusals,
+                ..Applied::default()
+            });
         }
         let topic = seen.topic.as_mut().ok_or(Error::Incomplete("topic"))?;
         let altered = alter::run(brokers, &self.spec, topic, facts, managed(self)).await;

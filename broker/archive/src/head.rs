@@ -21,7 +21,7 @@ const PIECES_POINTS: u64 = 720;
 const LARGE_BASE_BYTES: u64 = 256 << 20;
 const LARGE_BASE_FACTOR: u32 = 6;
 
-/// Where a log stood at a cut.
+/// The position of a log at a cut.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Position {
     pub log: LogKey,

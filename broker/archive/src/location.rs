@@ -1,4 +1,4 @@
-//! Where a store is and how it is reached, as the configuration says.
+//! The configured address of a store, and the settings of its client.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;

@@ -54,7 +54,7 @@ pub struct Parcel {
     pub pieces: Vec<Piece>,
 }
 
-/// Where one [`crate::Chunk`] lies in a parcel.
+/// The location of one [`crate::Chunk`] in a parcel.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Piece {
     pub log: LogKey,

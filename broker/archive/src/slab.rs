@@ -53,7 +53,7 @@ pub struct Footer {
     pub extra: Bytes,
 }
 
-/// Where one [`Chunk`] lies in a slab.
+/// The location of one [`Chunk`] in a slab.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Block {
     pub from: i64,
@@ -63,7 +63,7 @@ pub struct Block {
 }
 
 impl Manifest {
-    /// How points and the metadata name this manifest. `None` if it has no slab.
+    /// The reference by which points and the metadata name this manifest. `None` if it has no slab.
     pub(crate) fn reference(&self, object: ObjectName) -> Option<ManifestRef> {
         let (first, last) = (self.slabs.first()?, self.slabs.last()?);
         let sizes = self.slabs.iter().map(|slab| slab.bytes);

@@ -1,12 +1,12 @@
-//! The controller's side of the backup: it takes up the timeline, writes its points, and deletes what has expired.
+//! The controller's side of the backup: it acquires the timeline, writes its points, and deletes what has expired.
 //!
-//! Without a backup it takes the timeline up only for tiered partitions, and writes no point.
+//! Without a backup it acquires the timeline only for tiered partitions, and writes no point.
 
 mod attempt;
 mod draft;
 mod expiry;
 mod lateness;
-mod tenure;
+mod ownership;
 mod window;
 mod writer;
 
@@ -27,7 +27,7 @@ use uuid::Uuid;
 use crate::Backups;
 use crate::settings::Schedule;
 use crate::status::has_tiered;
-use tenure::Tenure;
+use ownership::Ownership;
 use writer::Writer;
 
 const RETRY_INTERVAL: Duration = Duration::from_secs(2);
@@ -150,7 +150,7 @@ impl Controller {
     /// Returns when the metadata have closed.
     async fn term(&self) {
         let schedule = self.backups.settings.schedule.as_ref();
-        let (mut images, tenure) = (self.backups.metadata.watch(), Tenure::new(self));
+        let (mut images, ownership) = (self.backups.metadata.watch(), Ownership::new(self));
         loop {
             let is_writable = images.wait_for(|image| {
                 let timeline = image.archive.timeline.as_ref();
@@ -168,8 +168,8 @@ impl Controller {
                 return;
             }
             let halt = match schedule {
-                Some(schedule) => Box::pin(self.write(&tenure, schedule)).await,
-                None => Box::pin(self.keep(&tenure)).await,
+                Some(schedule) => Box::pin(self.write(&ownership, schedule)).await,
+                None => Box::pin(self.keep(&ownership)).await,
             };
             if !matches!(halt, Halt::Superseded) {
                 self.backups.observed.set_problem(Some(halt.to_string()));
@@ -178,27 +178,27 @@ impl Controller {
         }
     }
 
-    async fn write(&self, tenure: &Tenure<'_>, schedule: &Schedule) -> Halt {
-        let mut writer = match Writer::begin(tenure, schedule).await {
+    async fn write(&self, ownership: &Ownership<'_>, schedule: &Schedule) -> Halt {
+        let mut writer = match Writer::begin(ownership, schedule).await {
             Ok(writer) => writer,
             Err(halt) => return halt,
         };
         let (timeline, oldest) = (writer.timeline.clone(), Mutex::default());
         tokio::select! {
             halt = writer.run(&oldest) => halt,
-            halt = expiry::run(tenure, &timeline, Some((schedule, &oldest))) => halt,
+            halt = expiry::run(ownership, &timeline, Some((schedule, &oldest))) => halt,
         }
     }
 
     /// Keeps a timeline for tiered partitions while the backup is off.
-    async fn keep(&self, tenure: &Tenure<'_>) -> Halt {
-        let timeline = match tenure.take_up().await {
+    async fn keep(&self, ownership: &Ownership<'_>) -> Halt {
+        let timeline = match ownership.acquire().await {
             Ok(timeline) => timeline,
             Err(halt) => return halt,
         };
         self.backups.observed.set_store_fault(None);
         tokio::select! {
-            halt = expiry::run(tenure, &timeline, None) => halt,
+            halt = expiry::run(ownership, &timeline, None) => halt,
             () = self.watch_store() => Halt::Superseded,
         }
     }

@@ -8,7 +8,6 @@
 //! job:     admin API: point -> plan -> metadata => workers: replicas or messages => controller: completes
 //! ```
 
-mod attendance;
 mod contents;
 mod copier;
 mod copy;
@@ -16,11 +15,12 @@ mod director;
 mod directory;
 mod jobs;
 mod order;
+mod participants;
 mod publisher;
 mod report;
-mod seam;
 mod settings;
 mod slab_copy;
+mod tiered;
 mod trouble;
 mod view;
 
@@ -47,7 +47,7 @@ use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
 pub use contents::{Contents, Item};
-use report::Board;
+use report::Reporter;
 pub use settings::Settings;
 pub use trouble::Refused;
 use trouble::Trouble;
@@ -65,7 +65,7 @@ pub struct Parts {
     pub directory: PathBuf,
     pub metadata: metadata::Handle,
     pub mesh: Mesh,
-    /// Of this life of the broker.
+    /// The broker epoch.
     pub epoch: i64,
 }
 
@@ -81,7 +81,7 @@ struct Inner {
     metadata: metadata::Handle,
     mesh: Mesh,
     epoch: i64,
-    board: Board,
+    reporter: Reporter,
     waiting: parking_lot::Mutex<Option<String>>,
     /// The cluster's own store, from which jobs read.
     store: OnceLock<Store>,
@@ -92,7 +92,7 @@ struct Inner {
 impl Restores {
     /// Tells the other brokers of the keys until [`Self::start`], so that none without them serves meanwhile.
     pub fn announce(settings: &Settings, mesh: &Mesh) {
-        Board::new(-1, Some(settings.keys())).serve(mesh);
+        Reporter::new(-1, Some(settings.keys())).serve(mesh);
     }
 
     /// Answers the other brokers from now on. The broker has registered.
@@ -100,8 +100,8 @@ impl Restores {
         let image = parts.metadata.image();
         let awaited = parts.settings.as_ref();
         let awaited = awaited.filter(|_| holds_back(&image, true));
-        let board = Board::new(parts.epoch, awaited.map(Settings::keys));
-        board.serve(&parts.mesh);
+        let reporter = Reporter::new(parts.epoch, awaited.map(Settings::keys));
+        reporter.serve(&parts.mesh);
         Self(Arc::new(Inner {
             settings: parts.settings,
             config: parts.config,
@@ -110,7 +110,7 @@ impl Restores {
             metadata: parts.metadata,
             mesh: parts.mesh,
             epoch: parts.epoch,
-            board,
+            reporter,
             waiting: parking_lot::Mutex::default(),
             store: OnceLock::new(),
             planning: Mutex::new(()),
@@ -152,7 +152,7 @@ impl Restores {
         let (image, settings) = (self.0.metadata.image(), self.0.settings.as_ref());
         let opened = image.restore.cluster.as_ref().map(|attempt| attempt.id);
         let ignored = settings.filter(|_| opened.is_none());
-        self.0.board.end_waiting(ignored.map(Settings::store));
+        self.0.reporter.end_waiting(ignored.map(Settings::store));
         if let Some(opened) = opened {
             let ended = copier::end(self, groups, opened).await;
             ended.map_err(|trouble| trouble.to_string())?;
@@ -260,11 +260,11 @@ impl Restores {
         };
         match Store::open(&settings.location) {
             Ok(store) => {
-                self.0.board.follow(store.clone());
+                self.0.reporter.follow(store.clone());
                 let copier = copier::run(self, settings, &store, groups);
                 tokio::join!(director::run(self, settings, &store), copier);
             }
-            Err(error) => (self.0.board).edit(|report| report.problem = Some(error.to_string())),
+            Err(error) => (self.0.reporter).edit(|report| report.problem = Some(error.to_string())),
         }
     }
 

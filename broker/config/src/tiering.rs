@@ -1,6 +1,7 @@
 //! Refuses a command that breaks a rule of tiered storage, whichever front it comes from.
 //!
 //! Only a new fault is refused. An older release stored these keys unchecked, and such a topic can still be changed.
+//! Without a store the topic configs have no effect, and only Kafka's API refuses them: see [`Rules::require_store`].
 
 use std::collections::BTreeMap;
 
@@ -46,7 +47,7 @@ impl<'a> Rules<'a> {
     }
 
     /// # Errors
-    /// The broken rule, with the way out.
+    /// The broken rule, with the fix.
     pub fn check(self, image: &Image, command: &Command) -> Result<(), Refusal> {
         match command {
             Command::CreateTopic { name, configs, .. }
@@ -54,14 +55,14 @@ impl<'a> Rules<'a> {
             {
                 let set = |(key, value): &(String, String)| (key.clone(), Some(value.clone()));
                 let changes: Vec<Change> = configs.iter().map(set).collect();
-                self.topic(image, name, &changes)
+                self.topic_configs(image, name, &changes)
                     .map_err(Refusal::InvalidConfig)
             }
             Command::AlterConfigs { resource, changes }
             | Command::ReviseConfigs {
                 resource, changes, ..
             } => match resource {
-                ConfigResource::Topic(name) => self.topic(image, name, changes),
+                ConfigResource::Topic(name) => self.topic_configs(image, name, changes),
                 ConfigResource::BrokerDefault | ConfigResource::Broker(_) => {
                     default_policy(image, changes)
                 }
@@ -83,12 +84,30 @@ impl<'a> Rules<'a> {
         let own = image.configs.get(&ConfigResource::Topic(name.into()));
         let is_enabled = own
             .and_then(|own| own.get(ENABLE))
-            .is_some_and(|value| value.trim().eq_ignore_ascii_case("true"));
+            .is_some_and(|value| is_true(value));
         image.has_tiers(name) || (is_enabled && self.has_store() && image.level >= archive::LEVEL)
+    }
+
+    /// # Errors
+    /// `changes` switch tiering on, and this broker has no store.
+    pub fn require_store(self, changes: &[Change]) -> Result<(), &'static str> {
+        let enables =
+            |(key, value): &Change| key == ENABLE && value.as_deref().is_some_and(is_true);
+        match !self.has_store() && changes.iter().any(enables) {
+            true => Err(tiering::NO_STORE),
+            false => Ok(()),
+        }
     }
 
     fn has_store(self) -> bool {
         self.file.contains_key(SYSTEM_ENABLE)
+    }
+
+    fn topic_configs(self, image: &Image, name: &str, changes: &[Change]) -> Result<(), String> {
+        match self.has_store() || image.has_tiers(name) {
+            true => self.topic(image, name, changes),
+            false => Ok(()),
+        }
     }
 
     fn topic(self, image: &Image, name: &str, changes: &[Change]) -> Result<(), String> {
@@ -146,6 +165,10 @@ impl<'a> Rules<'a> {
         }
         Ok(())
     }
+}
+
+fn is_true(value: &str) -> bool {
+    value.trim().eq_ignore_ascii_case("true")
 }
 
 fn may_begin(image: &Image, name: &str) -> Result<(), String> {

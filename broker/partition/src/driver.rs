@@ -123,8 +123,8 @@ struct Driver {
     /// Of the tiered partitions, whether their logs are open or not.
     tiers: HashMap<TopicPartition, Tier>,
     /// The open replicas that are tiered, or whose topic asks for that.
-    tended: BTreeSet<TopicPartition>,
-    tend_at_ms: i64,
+    maintained: BTreeSet<TopicPartition>,
+    maintain_at_ms: i64,
 }
 
 /// Whatever ends the driver, nobody waits for it afterwards.
@@ -152,8 +152,8 @@ pub(super) fn start(context: Arc<Context>, mailbox: Mailbox, number: usize) -> s
         cut: 0,
         has_kept: false,
         tiers: HashMap::new(),
-        tended: BTreeSet::new(),
-        tend_at_ms: i64::MAX,
+        maintained: BTreeSet::new(),
+        maintain_at_ms: i64::MAX,
     };
     threads::spawn(format!("partition-{number}"), move || driver.run())
 }
@@ -365,7 +365,7 @@ impl Driver {
             hosted.lost(unheard, now_ms);
             hosted.assign(membership, settings, now_ms);
         });
-        self.tend(partition, now_ms);
+        self.maintain_tier(partition, now_ms);
         self.context.roster.changed();
     }
 
@@ -382,7 +382,7 @@ impl Driver {
     fn take_out(&mut self, partition: TopicPartition) -> Option<Hosted> {
         self.context.roster.closed(partition);
         self.touched.remove(&partition);
-        self.tended.remove(&partition);
+        self.maintained.remove(&partition);
         let mut hosted = self.hosted.remove(&partition)?;
         hosted.announce_departure();
         if let Some(at) = hosted.deadline_ms.take() {

@@ -12,8 +12,8 @@ pub(crate) mod keeper;
 mod loading;
 mod memo;
 mod metrics;
-mod pace;
 mod piece;
+mod rate_limiter;
 mod reading;
 mod remote;
 mod search;
@@ -21,6 +21,7 @@ mod stores;
 #[cfg(test)]
 pub(crate) mod tests;
 
+pub use rate_limiter::RateLimiter;
 pub(crate) use reading::Found;
 pub use remote::Remote;
 pub(crate) use remote::Surroundings;

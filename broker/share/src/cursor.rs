@@ -56,7 +56,7 @@ struct Found {
     data: ReadData,
 }
 
-/// What a read waits for.
+/// The slowest source for which a read waits.
 #[derive(Clone, Copy)]
 enum Wait {
     /// Tiered records that are not in memory count as not available yet.

@@ -192,8 +192,8 @@ impl World {
                 self.assign(n, partition, (membership, tier), now_ms);
                 Some(partition)
             }
-            Job::Tend { partition } => {
-                self.tend(n, partition, now_ms);
+            Job::MaintainTier { partition } => {
+                self.maintain_tier(n, partition, now_ms);
                 Some(partition)
             }
             Job::Remove { partition } => {

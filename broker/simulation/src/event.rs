@@ -63,7 +63,7 @@ pub(crate) enum Job {
         tier: Option<Tier>,
     },
     /// Local deletion, and the leader's next slab.
-    Tend {
+    MaintainTier {
         partition: TopicPartition,
     },
     Remove {
@@ -172,7 +172,7 @@ pub(crate) enum Event {
     // The administrator, and the timer of the cleaners.
     Reassign,
     Compact,
-    Tend,
+    MaintainTier,
     // What goes wrong.
     Fault,
     Resume(NodeId),

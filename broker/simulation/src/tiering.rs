@@ -113,19 +113,19 @@ impl World {
         }));
     }
 
-    pub(crate) fn schedule_tending(&mut self) {
+    pub(crate) fn schedule_tier_maintenance(&mut self) {
         if !self.is_rough() {
             return;
         }
         let after = self.plan.dice.between(10_000, 150_000);
-        self.later(after, Event::Tend);
+        self.later(after, Event::MaintainTier);
         let n = self.plan.dice.index(self.nodes.len());
         for partition in Vec::from_iter(self.nodes[n].hosted.keys().copied()) {
-            self.job(n, Job::Tend { partition });
+            self.job(n, Job::MaintainTier { partition });
         }
     }
 
-    pub(crate) fn tend(&mut self, n: NodeId, partition: TopicPartition, now_ms: i64) {
+    pub(crate) fn maintain_tier(&mut self, n: NodeId, partition: TopicPartition, now_ms: i64) {
         let Some(hosted) = self.nodes[n].hosted.get_mut(&partition) else {
             return;
         };

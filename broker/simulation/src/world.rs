@@ -192,7 +192,7 @@ impl World {
         }
         if self.plan.tiers {
             self.begin_timeline();
-            self.later(700_000, Event::Tend);
+            self.later(700_000, Event::MaintainTier);
         }
     }
 
@@ -321,7 +321,7 @@ impl World {
             Event::Transactor(number) => self.transact(number),
             Event::Reassign => self.reassign(),
             Event::Compact => self.schedule_compaction(),
-            Event::Tend => self.schedule_tending(),
+            Event::MaintainTier => self.schedule_tier_maintenance(),
             Event::Fault => self.fault(),
             Event::Resume(n) => self.resume(n),
             Event::Restart(n) => self.start(n),

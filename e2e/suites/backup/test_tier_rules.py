@@ -58,17 +58,21 @@ class Rules(Case):
         self.assertEqual(error.code(), KafkaError.INVALID_CONFIG)
         self.assertIn(text, error.str())
 
-    def test_a_cluster_without_a_store_refuses_tiering(self):
+    def test_without_a_store_only_the_admin_api_accepts_the_config(self):
         cluster = self.cluster(1, {"remote.log.storage.system.enable": "true"})
         cluster.start()
         admin = AdminClient(cluster.kafka)
         self.assertEqual(system_enable(admin), "false")
         for validate_only in (True, False):
             self.assert_invalid("objectStore", only, admin.create_topics([NewTopic("t", 1, config={ENABLE: "true"})], validate_only=validate_only))
-        self.assertRaisesRegex(Refused, "objectStore", cluster.topic, "t", 1, {ENABLE: "true"})
+        cluster.topic("raw", 1, {ENABLE: "true", "cleanup.policy": "compact"})
+        shown = cluster.admin("GET", "topics/raw")
+        self.assertEqual((shown["configs"][ENABLE], shown.get("tiered_bytes")), ("true", None))
+        self.assertIn(f"{ENABLE} has no effect", cluster.running().log.read_text())
         self.assertRaisesRegex(pika.exceptions.ChannelClosedByBroker, "406.*objectStore", declare, cluster, "s", {"x-tiering": True})
         self.assertRaisesRegex(Refused, "objectStore", set_policy, cluster, {"tiering": True})
         cluster.topic("t", 1, {"retention.ms": 1000, "local.retention.ms": 2000})
+        self.assert_invalid("objectStore", alter, admin, {ENABLE: "true"})
 
     def test_the_configs_of_a_tiered_topic_stay_valid(self):
         cluster = self.with_store()
@@ -105,9 +109,12 @@ class Rules(Case):
         self.assertNotIn(ENABLE, configs("plain"))
 
     def test_check_refuses_tiering_in_a_cluster_without_a_store(self):
-        def check(cluster):
-            tiered = {"clusterRef": {"name": "shop"}, "tiering": {"localTime": "6h"}}
-            specs = {"Topic": tiered, "Queue": tiered | {"type": "Stream", "name": "s"}}
+        reference = {"clusterRef": {"name": "shop"}}
+        tiered = reference | {"tiering": {"localTime": "6h"}}
+        both = {"Topic": tiered, "Queue": tiered | {"type": "Stream", "name": "s"}}
+
+        def check(cluster, resources):
+            specs = dict(resources)
             if cluster is not None:
                 specs["BrokerCluster"] = {"replicas": 1, "storage": {"size": "1Gi"}} | cluster
             file = self.scratch() / "manifests.yaml"
@@ -115,7 +122,10 @@ class Rules(Case):
             return millrace("check", "-f", file)
 
         for cluster in (None, {"objectStore": {"url": "file://store"}}):
-            ended = check(cluster)
+            ended = check(cluster, both)
             self.assertEqual(ended.returncode, 0, ended.stderr)
-        ended = check({})
+        ended = check({}, both)
         self.assertEqual((ended.stdout + ended.stderr).count("spec.objectStore"), 2, ended)
+        ended = check({}, {"Topic": reference | {"config": {ENABLE: True}}})
+        self.assertEqual(ended.returncode, 0, ended.stderr)
+        self.assertIn("has no effect", ended.stdout)

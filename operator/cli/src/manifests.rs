@@ -5,6 +5,7 @@
 use std::path::PathBuf;
 
 use api::admin::{ErrorCode, UserSpec};
+use api::config::tiering::{ENABLE, NO_STORE, SYSTEM_ENABLE};
 use broker::admin::DryRun;
 use operator::local::manifest::{Document, Located, Manifests, Problem, Sources};
 use operator::plan;
@@ -56,10 +57,13 @@ pub(crate) fn dry_run(
         (Err(invalid), None) => return Err(invalid.into()),
     };
     let mut brokers = DryRun::new(config.stream_defaults(), BROKERS);
+    let mut problems = Vec::new();
     if manifests.cluster.is_some() {
         brokers.configure(&config);
+        if !config.base.settings.contains_key(SYSTEM_ENABLE) {
+            problems.extend(tiering_without_store(manifests, warnings));
+        }
     }
-    let mut problems = Vec::new();
     for Located { resource, document } in &manifests.topics {
         let spec = plan::topic::creation(&resource.spec);
         if let Err(error) = brokers.topic(resource.broker_name(), spec) {
@@ -127,6 +131,22 @@ pub(crate) fn dry_run(
         warnings.extend(found.map(|warning| document.problem("spec.consumers", warning)));
     }
     Ok(problems)
+}
+
+/// The field `tiering` needs a store. The raw config is accepted without one, and gets a warning.
+fn tiering_without_store(manifests: &Manifests, warnings: &mut Vec<Problem>) -> Vec<Problem> {
+    let mut problems = Vec::new();
+    for Located { resource, document } in &manifests.topics {
+        let configs = resource.spec.configs();
+        let is_true = |value: &String| value.trim().eq_ignore_ascii_case("true");
+        if resource.spec.tiering.is_some() {
+            problems.push(document.problem("spec.tiering", NO_STORE.to_owned()));
+        } else if configs.get(ENABLE).is_some_and(is_true) {
+            let warning = format!("{ENABLE} has no effect without spec.objectStore of the cluster");
+            warnings.push(document.problem("spec.config", warning));
+        }
+    }
+    problems
 }
 
 /// A subject or a topic that the manifests lack may be in the cluster, so it is no problem.

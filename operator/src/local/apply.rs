@@ -211,8 +211,11 @@ impl<W: Write> Run<'_, W> {
         let (name, spec, facts) = (topic.broker_name(), &topic.spec, Facts { brokers });
         let observed = found(retry(|| self.admin.topic(name)).await)?;
         match plan::topic::plan(spec, observed.as_ref(), &facts, &[])? {
-            Plan::Create(spec) => {
-                let made = retry(|| self.admin.declare_topic(name, &spec)).await?;
+            Plan::Create(creation) => {
+                let made = retry(|| self.admin.declare_topic(name, &creation)).await?;
+                if let Some(refusal) = plan::topic::untiered(spec, &made.object) {
+                    return Err(refusal.into());
+                }
                 return Ok(("created", shape(&made.object)));
             }
             Plan::Alter(plan) => {

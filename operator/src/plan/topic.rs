@@ -146,8 +146,8 @@ pub fn alteration(
     plan
 }
 
-/// Brokers of an older release store the configs of tiering, and keep every record on their disks.
-fn untiered(spec: &TopicSpec, topic: &admin::Topic) -> Option<Refusal> {
+/// Brokers without a store, or of an older release, accept the configs of tiering and keep every record on their disks.
+pub(crate) fn untiered(spec: &TopicSpec, topic: &admin::Topic) -> Option<Refusal> {
     let is_stored = topic
         .configs
         .get(ENABLE)

@@ -123,16 +123,7 @@ impl Steps<'_> {
             .map(ToString::to_string)
             .unwrap_or_default();
         let named = changes.iter().find(|c| refusal.contains(&c.key));
-        // The refusal of a cluster without a store names no key.
-        let tiering = || {
-            changes
-                .iter()
-                .find(|c| c.key == api::config::tiering::ENABLE)
-        };
-        let key = named
-            .or_else(tiering)
-            .or_else(|| changes.first())
-            .map_or("", |c| &c.key);
+        let key = named.or_else(|| changes.first()).map_or("", |c| &c.key);
         let described = changes.iter().map(ConfigChange::describe).collect();
         self.note(
             field_of(self.spec, key),

@@ -1,4 +1,4 @@
-//! How the requests to a store have gone.
+//! The outcomes of the requests to a store.
 
 use parking_lot::Mutex;
 

@@ -10,7 +10,7 @@ use parking_lot::Mutex;
 use tokio::time::{Instant, timeout};
 
 use super::Halt;
-use super::tenure::{Tenure, is_current, kept};
+use super::ownership::{Ownership, is_current, kept};
 use crate::settings::{Schedule, millis};
 use crate::status::has_tiered;
 
@@ -26,19 +26,23 @@ const FIRST_CLAIM_DELAY_MIN: Duration = Duration::from_secs(5);
 type Points<'a> = Option<(&'a Schedule, &'a Mutex<Option<PointRef>>)>;
 
 struct Expiry<'a> {
-    tenure: &'a Tenure<'a>,
+    ownership: &'a Ownership<'a>,
     timeline: &'a Timeline,
     points: Points<'a>,
     sweeper: Sweeper,
     first_claim_at: Instant,
 }
 
-pub(super) async fn run(tenure: &Tenure<'_>, timeline: &Timeline, points: Points<'_>) -> Halt {
-    let backups = &tenure.controller.backups;
+pub(super) async fn run(
+    ownership: &Ownership<'_>,
+    timeline: &Timeline,
+    points: Points<'_>,
+) -> Halt {
+    let backups = &ownership.controller.backups;
     let (grace, mut images) = (backups.settings.grace, backups.metadata.watch());
     let interval = CLAIM_INTERVAL_MAX.min(grace / SWEEPS);
     let mut expiry = Expiry {
-        tenure,
+        ownership,
         timeline,
         points,
         sweeper: Sweeper::new(grace),
@@ -83,28 +87,28 @@ fn fault_of<T>(result: Result<T, Halt>) -> Result<Result<T, String>, Halt> {
 impl Expiry<'_> {
     /// Looks for a copy of the cluster. A cluster with only a backup leaves that to its points.
     async fn may_delete(&self) -> Result<bool, Halt> {
-        let (tenure, timeline) = (self.tenure, self.timeline);
-        let image = tenure.controller.backups.metadata.image();
+        let (ownership, timeline) = (self.ownership, self.timeline);
+        let image = ownership.controller.backups.metadata.image();
         if !has_tiered(&image) {
             return self.points.map(|_| true).ok_or(Halt::Superseded);
         }
         if self.points.is_none() {
-            let last = tenure.last_point(timeline).await?;
+            let last = ownership.last_point(timeline).await?;
             let recorded = kept(&image, timeline)?.recorded;
             // The last controller with a backup has stopped before it logged its point.
             if let Some(last) = last.filter(|last| Some(*last) != recorded) {
                 let catalog = timeline.catalog(last.number).await?;
-                tenure.controller.record(&catalog).await?;
+                ownership.controller.record(&catalog).await?;
             }
         }
         if image.archive.claim.is_some() && Instant::now() < self.first_claim_at {
-            return tenure.confirm_claim(timeline).await.map(|_| false);
+            return ownership.confirm_claim(timeline).await.map(|_| false);
         }
-        tenure.renew_claim(timeline).await.map(|()| true)
+        ownership.renew_claim(timeline).await.map(|()| true)
     }
 
     async fn sweep(&mut self) -> Result<(), Halt> {
-        let (controller, timeline) = (self.tenure.controller, self.timeline);
+        let (controller, timeline) = (self.ownership.controller, self.timeline);
         let metadata = &controller.backups.metadata;
         // The image must have every publication from before this time.
         let now_ms = metadata.now_ms();

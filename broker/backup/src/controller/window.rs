@@ -1,4 +1,4 @@
-//! How a point changes the window.
+//! Computes the window after a point.
 
 use std::sync::Arc;
 

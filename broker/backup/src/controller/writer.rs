@@ -12,7 +12,7 @@ use uuid::Uuid;
 use super::attempt::Attempt;
 use super::draft::{Author, Draft};
 use super::lateness::Lateness;
-use super::tenure::{Tenure, is_current};
+use super::ownership::{Ownership, is_current};
 use super::{Controller, Halt};
 use crate::settings::Schedule;
 
@@ -38,7 +38,7 @@ pub(super) struct Writer<'a> {
     lateness: Lateness,
 }
 
-/// How far the tries for one point have come.
+/// The progress of the attempts at one point.
 #[derive(Clone, Copy)]
 struct Tries {
     is_patient: bool,
@@ -51,10 +51,13 @@ enum Tried {
 }
 
 impl<'a> Writer<'a> {
-    pub(super) async fn begin(tenure: &Tenure<'a>, schedule: &'a Schedule) -> Result<Self, Halt> {
-        let (controller, token) = (tenure.controller, tenure.token);
-        let timeline = tenure.take_up().await?;
-        let last = tenure.last_point(&timeline).await?;
+    pub(super) async fn begin(
+        ownership: &Ownership<'a>,
+        schedule: &'a Schedule,
+    ) -> Result<Self, Halt> {
+        let (controller, token) = (ownership.controller, ownership.token);
+        let timeline = ownership.acquire().await?;
+        let last = ownership.last_point(&timeline).await?;
         let catalog = match last {
             Some(last) => Some(timeline.catalog(last.number).await?),
             None => None,

@@ -11,7 +11,7 @@ use model::archive::LogKey;
 use model::{BrokerId, TopicPartition};
 use serde::Serialize;
 
-use super::seam::Tiered;
+use super::tiered::Tiered;
 use super::trouble::Trouble;
 use super::{Settings, view};
 

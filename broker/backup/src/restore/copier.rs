@@ -14,7 +14,7 @@ use uuid::Uuid;
 
 use super::copy::{Layouts, Transfer, blocking, check_room};
 use super::report::Tracked;
-use super::seam::Tiered;
+use super::tiered::Tiered;
 use super::trouble::{Trouble, pause};
 use super::{Restores, Settings, contents, directory};
 use crate::source::{classic, groups, partitions};
@@ -32,7 +32,7 @@ pub(super) async fn run(restores: &Restores, settings: &Settings, store: &Store,
         let Some(attempt) = own(&image) else {
             continue;
         };
-        let tracked = restores.0.board.track(attempt.id);
+        let tracked = restores.0.reporter.track(attempt.id);
         let copier = Copier {
             restores,
             store,

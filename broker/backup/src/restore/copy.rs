@@ -14,7 +14,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::Restores;
 use super::report::Tracked;
-use super::seam::Tiered;
+use super::tiered::Tiered;
 use super::trouble::Trouble;
 use crate::source::Layout;
 use crate::source::partitions::Inherited;
@@ -71,7 +71,7 @@ impl Transfer {
         })
     }
 
-    /// Moves the start of each tiered log to its seam. Returns the producers at the seams.
+    /// Moves the start of each tiered log to its local start. Returns the producers at those offsets.
     pub(super) async fn leave_in_store(
         &mut self,
         tiered: &Tiered,
@@ -79,12 +79,12 @@ impl Transfer {
     ) -> Result<Inherited, Trouble> {
         let logs = self.logs.iter().copied();
         self.bytes = tiered.local_bytes(&self.catalog, logs.clone());
-        let seams = tiered.seams((stores, &self.catalog), logs).await?;
+        let local_starts = tiered.local_starts((stores, &self.catalog), logs).await?;
         let mut inherited = Inherited::new();
-        for (log, seam) in seams {
+        for (log, local_start) in local_starts {
             if let Some(head) = Arc::make_mut(&mut self.catalog).heads.get_mut(&log) {
-                head.start = seam.offset;
-                inherited.insert(log, seam.producers);
+                head.start = local_start.offset;
+                inherited.insert(log, local_start.producers);
             }
         }
         Ok(inherited)

@@ -13,8 +13,8 @@ use model::BrokerId;
 use tokio::time::{Instant, sleep};
 use uuid::Uuid;
 
-use super::attendance::{self, Silence, roll_call};
-use super::seam::Tiered;
+use super::participants::{self, Silence, select_brokers};
+use super::tiered::Tiered;
 use super::trouble::{Trouble, carried_out, pause};
 use super::{Restores, Settings, contents, copy, report};
 
@@ -32,7 +32,7 @@ pub(super) async fn run(restores: &Restores, settings: &Settings, store: &Store)
             }
         };
         let problem = outcome.err().map(|trouble| trouble.advice());
-        (restores.0.board).edit(|report| report.problem.clone_from(&problem));
+        (restores.0.reporter).edit(|report| report.problem.clone_from(&problem));
         if problem.is_some() {
             sleep(pause(failures)).await;
             failures += 1;
@@ -50,7 +50,7 @@ async fn step(
 ) -> Result<(), Trouble> {
     let reports = report::gather(&restores.0.mesh).await;
     let image = restores.0.metadata.image();
-    let silent = attendance::silent(image.brokers.keys().copied(), &reports);
+    let silent = participants::silent(image.brokers.keys().copied(), &reports);
     let lost = silence.observe(silent, Instant::now(), settings.patience);
     if let Some(attempt) = image
         .staged_attempt()
@@ -61,12 +61,15 @@ async fn step(
             let attempt = attempt.id;
             return submit(restores, Request::Open { attempt, lives }.into()).await;
         }
-        if !attendance::is_outdated(attempt, &reports, &lost) {
+        if !participants::is_outdated(attempt, &reports, &lost) {
             return Ok(());
         }
     }
     let is_known = |brokers: &Vec<_>| brokers.iter().all(|id| image.brokers.contains_key(id));
-    let Some(brokers) = roll_call(settings, &reports, &lost).ok().filter(is_known) else {
+    let Some(brokers) = select_brokers(settings, &reports, &lost)
+        .ok()
+        .filter(is_known)
+    else {
         return Ok(());
     };
     if image.level.0 < Levels::BUILD.max {

@@ -20,8 +20,8 @@ use uuid::Uuid;
 
 use super::copy::{Transfer, check_room};
 use super::report::{self, Reports, Tracked};
-use super::seam::Tiered;
 use super::slab_copy::SlabCopy;
+use super::tiered::Tiered;
 use super::trouble::{Trouble, pause};
 use super::{Restores, contents, directory};
 use crate::source::partitions;
@@ -65,6 +65,13 @@ fn next_step(image: &Image, job: &Job, reports: &Reports, own: (BrokerId, i64)) 
     };
     match &job.state {
         State::LayingOut(topic) => {
+            let mut placed = topic.replicas.iter().flatten();
+            if let Some(id) = placed.find(|id| !image.brokers.contains_key(*id)) {
+                let reason = format!(
+                    "broker {id} was to get replicas, and has left the cluster; start another restore"
+                );
+                return Some(Step::Fail { reason });
+            }
             let lives = report::all_done(reports, topic.id.0, brokers(topic))?;
             let are_active = lives.iter().all(|(id, _)| image.is_active(*id));
             let work = reports.values().filter_map(|of| of.work.get(&topic.id.0));
@@ -84,7 +91,7 @@ fn next_step(image: &Image, job: &Job, reports: &Reports, own: (BrokerId, i64)) 
 
 impl Worker {
     pub(super) async fn run(self) {
-        self.restores.0.board.follow(self.store.clone());
+        self.restores.0.reporter.follow(self.store.clone());
         if let Err(error) = self.restores.on_disk(directory::clear_scratch).await {
             tracing::warn!(%error, "the files of an interrupted restore are not removed");
         }
@@ -142,7 +149,10 @@ impl Worker {
     /// Ends when the job no longer has this work.
     async fn work(self, id: Arc<str>, job: Arc<Job>, own: Uuid) {
         let (metadata, life) = (&self.restores.0.metadata, self.life());
-        let (tracked, stop) = (self.restores.0.board.track(own), CancellationToken::new());
+        let (tracked, stop) = (
+            self.restores.0.reporter.track(own),
+            CancellationToken::new(),
+        );
         let ended = async {
             let is_over = |image: &Arc<Image>| {
                 let job = image.restore.jobs.get(&id);
@@ -163,9 +173,13 @@ impl Worker {
     }
 
     async fn persist(&self, id: &str, job: &Job, tracked: &Tracked, stop: &CancellationToken) {
+        let mut laid_out = None;
         for failures in 0.. {
             let outcome = match &job.state {
-                State::LayingOut(topic) => self.lay_out(job, topic, tracked, stop).await,
+                State::LayingOut(topic) => {
+                    let made = self.make_topic((job, topic), &mut laid_out, tracked, stop);
+                    made.await
+                }
                 _ => {
                     let filled = stop.run_until_cancelled(self.fill(id, job, tracked));
                     filled.await.unwrap_or(Ok(()))
@@ -190,13 +204,33 @@ impl Worker {
         }
     }
 
+    /// Complete replicas are never written again. The controller may have seen them reported, and may be creating the topic.
+    async fn make_topic(
+        &self,
+        (job, topic): (&Job, &NewTopic),
+        laid_out: &mut Option<(Tiered, u64)>,
+        tracked: &Tracked,
+        stop: &CancellationToken,
+    ) -> Result<(), Trouble> {
+        let (tiered, bytes) = match laid_out.take() {
+            Some(earlier) => earlier,
+            None => self.lay_out(job, topic, tracked, stop).await?,
+        };
+        tracked.edit(|of| of.bytes = bytes);
+        let copied = self.offer_slabs((job, topic), &tiered, tracked);
+        let outcome = stop.run_until_cancelled(copied).await.unwrap_or(Ok(()));
+        *laid_out = Some((tiered, bytes));
+        outcome
+    }
+
+    /// Returns the tiered partitions of the point, and the size of this broker's replicas.
     async fn lay_out(
         &self,
         job: &Job,
         topic: &NewTopic,
         tracked: &Tracked,
         stop: &CancellationToken,
-    ) -> Result<(), Trouble> {
+    ) -> Result<(Tiered, u64), Trouble> {
         let own = &self.restores.0;
         let logs = topic.partitions_on(self.restores.this()).map(|partition| {
             let topic = topic.from;
@@ -222,8 +256,7 @@ impl Worker {
         let reserve = own.queue_config.disk_free_bytes_min;
         check_room(&self.restores, transfer.bytes(), reserve).await?;
         transfer.run(layout, tracked, stop).await?;
-        let copied = self.offer_slabs((job, topic), &tiered, tracked);
-        stop.run_until_cancelled(copied).await.unwrap_or(Ok(()))
+        Ok((tiered, transfer.bytes()))
     }
 
     /// Reports the work as done. With copied slabs it returns only when the metadata may no longer name them.
@@ -300,5 +333,77 @@ impl Worker {
         {
             tracing::warn!(%error, "the logs of a restore that has ended are not removed");
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use machine::metadata::image::Broker;
+    use machine::metadata::owner::{Kind, Owned};
+    use machine::metadata::restore::{Source, job::Order};
+    use model::archive::PointRef;
+    use model::{Epoch, TopicId};
+
+    use super::*;
+
+    fn job_on(broker: BrokerId) -> Job {
+        Job {
+            order: Order {
+                object: Owned {
+                    kind: Kind::Topic,
+                    vhost: String::new(),
+                    name: "old".to_owned(),
+                },
+                new_name: "new".to_owned(),
+                time_ms: None,
+                backup: None,
+                timeline: None,
+            },
+            source: Source {
+                timeline: Uuid::nil(),
+                point: PointRef {
+                    number: 1,
+                    time_ms: 0,
+                },
+                cluster_id: String::new(),
+                behind: 0,
+                first_behind: Vec::new(),
+            },
+            owner: None,
+            bytes: 0,
+            left_out: Vec::new(),
+            state: State::LayingOut(NewTopic {
+                from: TopicId(Uuid::from_u128(1)),
+                id: TopicId(Uuid::from_u128(2)),
+                name: "new".to_owned(),
+                replicas: vec![vec![broker]],
+                leader_epoch: Epoch(1),
+                configs: Vec::new(),
+                due_up_to_ms: None,
+                is_tiered: false,
+                stream: None,
+            }),
+            started_ms: 0,
+            ended_ms: None,
+        }
+    }
+
+    #[test]
+    fn a_job_waits_for_a_broker_that_is_down_and_fails_without_one_that_has_left() {
+        let (mut image, id) = (Image::genesis(), BrokerId(3));
+        let step = |image: &Image| next_step(image, &job_on(id), &Reports::new(), (BrokerId(0), 1));
+        assert!(matches!(step(&image), Some(Step::Fail { reason }) if reason.contains("broker 3")));
+        let down = Broker {
+            id,
+            epoch: 1,
+            incarnation: Uuid::nil(),
+            rack: None,
+            endpoints: Vec::new(),
+            fenced: true,
+            in_controlled_shutdown: false,
+            levels: machine::metadata::feature::Levels::BUILD,
+        };
+        image.brokers.insert(id, Arc::new(down));
+        assert_eq!(step(&image), None);
     }
 }

@@ -17,7 +17,7 @@ use tokio::time::timeout;
 use uuid::Uuid;
 
 use super::report::{self, Reports};
-use super::seam::Tiered;
+use super::tiered::Tiered;
 use super::trouble::{Refused, Trouble};
 use super::{Restores, contents, view};
 

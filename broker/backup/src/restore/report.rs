@@ -28,7 +28,7 @@ pub(super) type Reports = BTreeMap<BrokerId, Report>;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Report {
-    /// Of the broker's life.
+    /// The broker epoch.
     pub(super) epoch: i64,
     /// Set while the broker waits for a restore of the cluster with these keys.
     pub(super) keys: Option<String>,
@@ -54,23 +54,23 @@ pub(super) struct Progress {
     pub(super) problem: Option<String>,
 }
 
-/// This broker's report. Cheap to clone.
+/// Holds this broker's report, and sends it to the brokers that ask. Cheap to clone.
 #[derive(Clone)]
-pub(super) struct Board(Arc<Mutex<Posted>>);
+pub(super) struct Reporter(Arc<Mutex<Shared>>);
 
-struct Posted {
+struct Shared {
     report: Report,
     /// The store that is being read. It retries for minutes before a request fails.
     store: Option<Store>,
 }
 
-/// One piece of work on the board, until it is dropped.
+/// Keeps one piece of work in the report until it is dropped.
 pub(super) struct Tracked {
-    board: Board,
+    reporter: Reporter,
     id: Uuid,
 }
 
-impl Board {
+impl Reporter {
     pub(super) fn new(epoch: i64, keys: Option<String>) -> Self {
         let report = Report {
             epoch,
@@ -78,13 +78,13 @@ impl Board {
             ..Report::default()
         };
         let store = None;
-        Self(Arc::new(Mutex::new(Posted { report, store })))
+        Self(Arc::new(Mutex::new(Shared { report, store })))
     }
 
     pub(super) fn serve(&self, mesh: &Mesh) {
-        let board = self.clone();
+        let reporter = self.clone();
         mesh.serve_questions(move |_: Question| {
-            std::future::ready(Some(Json::encode(&board.report())))
+            std::future::ready(Some(Json::encode(&reporter.report())))
         });
     }
 
@@ -93,10 +93,10 @@ impl Board {
     }
 
     pub(super) fn end_waiting(&self, ignored: Option<String>) {
-        let mut posted = self.0.lock();
-        posted.report.ignored = ignored;
-        (posted.report.keys, posted.report.problem) = (None, None);
-        posted.store = None;
+        let mut shared = self.0.lock();
+        shared.report.ignored = ignored;
+        (shared.report.keys, shared.report.problem) = (None, None);
+        shared.store = None;
     }
 
     pub(super) fn follow(&self, store: Store) {
@@ -105,14 +105,14 @@ impl Board {
 
     pub(super) fn track(&self, id: Uuid) -> Tracked {
         self.edit(|report| drop(report.work.insert(id, Progress::default())));
-        let board = self.clone();
-        Tracked { board, id }
+        let reporter = self.clone();
+        Tracked { reporter, id }
     }
 
     fn report(&self) -> Report {
-        let posted = self.0.lock();
-        let mut report = posted.report.clone();
-        let failure = posted.store.as_ref().and_then(Store::last_failure);
+        let shared = self.0.lock();
+        let mut report = shared.report.clone();
+        let failure = shared.store.as_ref().and_then(Store::last_failure);
         if let Some(failure) = failure.filter(|failure| !failure.is_damage()) {
             let unfinished = report.work.values_mut().filter(|work| !work.is_done);
             for problem in unfinished.map(|work| &mut work.problem) {
@@ -128,7 +128,7 @@ impl Board {
 
 impl Tracked {
     pub(super) fn edit(&self, edit: impl FnOnce(&mut Progress)) {
-        self.board
+        self.reporter
             .edit(|report| edit(report.work.entry(self.id).or_default()));
     }
 
@@ -146,7 +146,8 @@ impl Tracked {
 
 impl Drop for Tracked {
     fn drop(&mut self) {
-        self.board.edit(|report| drop(report.work.remove(&self.id)));
+        self.reporter
+            .edit(|report| drop(report.work.remove(&self.id)));
     }
 }
 

@@ -12,7 +12,7 @@ use model::archive::LogKey;
 use model::{TopicId, TopicPartition};
 
 use super::report::Tracked;
-use super::seam;
+use super::tiered;
 use super::trouble::Trouble;
 
 /// Blocks of about 4 MiB each.
@@ -50,7 +50,7 @@ impl SlabCopy<'_> {
         // A producer that still runs begins a new sequence in the new topic.
         let extra = Extra {
             producers: Producers::default(),
-            ..seam::extra(&slab, footer.extra)?
+            ..tiered::extra(&slab, footer.extra)?
         };
         let stores = self.from.clone();
         let read = move |block: archive::Block| {

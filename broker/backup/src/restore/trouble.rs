@@ -66,7 +66,7 @@ impl From<Refused> for Trouble {
 }
 
 impl Trouble {
-    /// With the way out for a restore of the cluster.
+    /// The message, with the fix for a restore of the cluster.
     pub(super) fn advice(&self) -> String {
         match self {
             Self::Passing(text) => text.clone(),

@@ -12,7 +12,7 @@ use machine::metadata::restore::job::{Job, State};
 use model::BrokerId;
 use uuid::Uuid;
 
-use super::attendance::{self, absence, disagreement, loss, roll_call};
+use super::participants::{self, absence, disagreement, loss, select_brokers};
 use super::report::{Progress, Reports};
 use super::{Settings, jobs};
 
@@ -93,9 +93,9 @@ pub(super) fn keyless(keyed: BrokerId) -> String {
 
 /// A registered broker that does not answer is named, if the restore waits only for such brokers.
 fn awaited(image: &Image, settings: &Settings, reports: &Reports) -> Option<String> {
-    let silent = attendance::silent(image.brokers.keys().copied(), reports);
-    roll_call(settings, reports, &[]).err()?;
-    let other = roll_call(settings, reports, &silent).err();
+    let silent = participants::silent(image.brokers.keys().copied(), reports);
+    select_brokers(settings, reports, &[]).err()?;
+    let other = select_brokers(settings, reports, &silent).err();
     other.or_else(|| Some(loss(*silent.first()?, Some(settings))))
 }
 
@@ -129,7 +129,7 @@ fn attempted(attempt: &Attempt, settings: Option<&Settings>, reports: &Reports) 
                 Some(_) => problem_of(reports, *id, attempt.id),
                 None => Some(loss(*id, settings)),
             };
-            let silent = attendance::silent(attempt.brokers.iter().copied(), reports);
+            let silent = participants::silent(attempt.brokers.iter().copied(), reports);
             let problem = silent.iter().chain(&attempt.brokers).find_map(problem);
             shown.phase = RestorePhase::Copying;
             shown.problem = problem.or_else(|| preparing_problem(reports));

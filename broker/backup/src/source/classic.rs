@@ -217,7 +217,7 @@ impl Reading {
     }
 }
 
-/// Where the pieces begin. `continues` tells whether the log continues one with that epoch and end.
+/// Decides where the pieces begin. `continues` tells whether the log continues one with that epoch and end.
 fn plan(
     task: &Task,
     unsettled: &Live,

@@ -205,7 +205,7 @@ impl GroupSource {
     }
 }
 
-/// Where the pieces begin. Committed entries never change within a timeline, so only a different term is a mismatch.
+/// Decides where the pieces begin. Committed entries never change within a timeline, so only a different term is a mismatch.
 fn plan(task: &Task, logged: Logged, term_at: impl Fn(u64) -> Option<u64>) -> Covered {
     let end = task.position.end;
     let matches = |until: i64, epoch: i64| {

@@ -84,7 +84,6 @@ const ON: &str = "remote.storage.enable=true";
 fn each_rule_refuses_a_change_that_breaks_it() {
     for (url, before, change, expected) in [
         (STORE, "", ON, ""),
-        ("", "", ON, "spec.objectStore"),
         (STORE, "cleanup.policy=compact", ON, "cleanup.policy=delete"),
         (
             STORE,
@@ -125,7 +124,9 @@ fn each_rule_refuses_a_change_that_breaks_it() {
         ),
         // An older release has accepted these.
         ("", "", "retention.ms=5 local.retention.ms=6", ""),
-        ("", ON, "retention.ms=5", ""),
+        ("", "", ON, ""),
+        ("", "cleanup.policy=compact", ON, ""),
+        ("", ON, "retention.ms=5 local.retention.ms=6", ""),
         ("", ON, "remote.storage.enable", ""),
     ] {
         let refusal = Cluster::new(url, before).refusal(&alter(change));

@@ -79,6 +79,7 @@ pub(super) async fn put(
     Body(spec): Body<TopicSpec>,
 ) -> Result<Json<Put<Topic>>, Failure> {
     check_configs(&spec)?;
+    warn_of_missing_store(&api, &name, &spec);
     let mut image = api.image();
     let mut created = Ok(Outcome::Created);
     if find(&image, &name).is_none() {
@@ -99,6 +100,17 @@ pub(super) async fn put(
     };
     let object = get(&api, &name)?;
     Ok(Json(Put { outcome, object }))
+}
+
+fn warn_of_missing_store(api: &Api, topic: &str, spec: &TopicSpec) {
+    let changes: Vec<_> = spec.configs.clone().into_iter().collect();
+    let rules = broker_config::tiering::Rules::of(&api.parts.config);
+    if rules.require_store(&changes).is_err() {
+        tracing::warn!(
+            topic,
+            "remote.storage.enable has no effect, because the cluster has no object store"
+        );
+    }
 }
 
 /// Partitions and replication factor of a new topic.

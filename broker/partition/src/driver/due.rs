@@ -18,7 +18,7 @@ impl Driver {
             .map_or(i64::MAX, |(at, _)| *at)
             .min(self.watermarks_at_ms)
             .min(self.sweep_at_ms)
-            .min(self.tend_at_ms)
+            .min(self.maintain_at_ms)
             .min(self.compact_at_ms);
         let due = self.next_offline_look().map_or(due, |at| at.min(due));
         let wait = due.saturating_sub(self.context.clock.now_ms()).max(0);
@@ -60,8 +60,8 @@ impl Driver {
             }
             round.tell(&self.context);
         }
-        if now_ms >= self.tend_at_ms {
-            self.tend_all(now_ms);
+        if now_ms >= self.maintain_at_ms {
+            self.maintain_tiers(now_ms);
         }
         if now_ms >= self.compact_at_ms {
             self.compact_at_ms = now_ms.saturating_add(self.context.tuning.compact_every_ms());

@@ -1,6 +1,6 @@
-//! The driver's part of tiering: it deletes what the store has, says which slabs are due, and gives the keeper its errands.
+//! The driver's part of tiering: it deletes what the store has, says which slabs are due, and posts operations to the keeper.
 //!
-//! A tiered replica is *tended* at each change of its tier or role, and once a second. Its local retention closes a segment
+//! The driver maintains a tiered replica at each change of its tier or role, and once a second. Its local retention closes a segment
 //! and asks for a slab only at a sweep, so a short retention does not make a slab each second.
 
 use std::sync::Arc;
@@ -14,9 +14,9 @@ use replica::NotDeleted;
 
 use super::{Driver, hosted::Hosted};
 use crate::clock;
-use crate::tier::keeper::{Duty, Expiry, Trim};
+use crate::tier::keeper::{Expiry, Operation, Trim};
 
-const TEND_INTERVAL_MS: i64 = 1000;
+const MAINTENANCE_INTERVAL_MS: i64 = 1000;
 /// A slab is due when the store lacks this many bytes, or has lacked some for this long.
 const UNSTORED_BYTES_MAX: u64 = 128 << 20;
 const UNSTORED_MS_MAX: i64 = 3_600_000;
@@ -50,31 +50,31 @@ impl Driver {
             None => self.tiers.remove(&partition),
         };
         self.with(partition, |hosted| hosted.set_tier(tier));
-        self.tend(partition, now_ms);
+        self.maintain_tier(partition, now_ms);
     }
 
-    /// Tends the replica now, and from now on for as long as tiering concerns it.
-    pub(super) fn tend(&mut self, partition: TopicPartition, now_ms: i64) {
+    /// Maintains the replica now, and then at each interval while it is tiered or its topic asks for tiering.
+    pub(super) fn maintain_tier(&mut self, partition: TopicPartition, now_ms: i64) {
         let is_concerned = |hosted: &&mut Hosted| {
             hosted.local.tier().is_some() || hosted.settings().topic().remote_storage_enable
         };
         let Some(hosted) = self.hosted.get_mut(&partition).filter(is_concerned) else {
-            self.tended.remove(&partition);
+            self.maintained.remove(&partition);
             return;
         };
         hosted.note_cut(self.cut);
-        if hosted.tend(now_ms, false) {
+        if hosted.maintain_tier(now_ms, false) {
             self.touched.insert(partition);
         }
-        self.tended.insert(partition);
-        self.tend_at_ms = self.tend_at_ms.min(now_ms + TEND_INTERVAL_MS);
+        self.maintained.insert(partition);
+        self.maintain_at_ms = self.maintain_at_ms.min(now_ms + MAINTENANCE_INTERVAL_MS);
     }
 
-    pub(super) fn tend_all(&mut self, now_ms: i64) {
-        self.tend_at_ms = i64::MAX;
-        for partition in std::mem::take(&mut self.tended) {
+    pub(super) fn maintain_tiers(&mut self, now_ms: i64) {
+        self.maintain_at_ms = i64::MAX;
+        for partition in std::mem::take(&mut self.maintained) {
             self.mailbox.count_step();
-            self.tend(partition, now_ms);
+            self.maintain_tier(partition, now_ms);
         }
     }
 }
@@ -89,9 +89,12 @@ impl Hosted {
     }
 
     /// Whether the partition is tiered or about to be. Its start then moves only through the metadata.
+    ///
+    /// An older release has stored `remote.storage.enable` also for compacted topics, which are never tiered.
     pub(super) fn is_tiering(&self) -> bool {
         self.local.tier().is_some()
             || (self.settings().topic().remote_storage_enable
+                && !self.settings().topic().compact
                 && self.context.remote.has_store()
                 && self.context.proposals.metadata.image().level >= LEVEL)
     }
@@ -113,14 +116,14 @@ impl Hosted {
         let (start, wall_ms) = (self.local.log().start_offset(), clock::wall_ms());
         let expired_ms = self.context.producers_since_ms(wall_ms);
         self.local.sweep_below(start, now_ms, wall_ms, expired_ms);
-        self.tend(now_ms, true);
+        self.maintain_tier(now_ms, true);
         if let Some(tier) = self.local.tier()
             && self.local.machine().is_leading()
             && !self.context.is_restore_held()
             && !self.settings().ends_tiering()
         {
             match self.expiry(tier, released, wall_ms) {
-                Ok(expiry) => self.post(Duty::Expire(expiry)),
+                Ok(expiry) => self.post(Operation::Expire(expiry)),
                 Err(error) => {
                     tracing::error!(partition = %self.partition, %error, "retention failed");
                 }
@@ -130,7 +133,7 @@ impl Hosted {
     }
 
     /// Returns whether the local start has moved.
-    fn tend(&mut self, now_ms: i64, is_sweep: bool) -> bool {
+    fn maintain_tier(&mut self, now_ms: i64, is_sweep: bool) -> bool {
         let start = self.local.log().start_offset();
         // A disk that fails would otherwise be reported each second.
         if let Err(error) = self.offload(now_ms, is_sweep)
@@ -142,8 +145,8 @@ impl Hosted {
         if let Some((manifest, below)) = self.local.lacks_producers() {
             self.context.keeper.inherit(self.handle(), manifest, below);
         }
-        if let Some(duty) = self.pressing_duty() {
-            self.post(duty);
+        if let Some(operation) = self.urgent_operation() {
+            self.post(operation);
         }
         let has_moved = self.local.log().start_offset() != start;
         if has_moved {
@@ -219,8 +222,8 @@ impl Hosted {
         Ok(self.uploads.unstored.2)
     }
 
-    /// The leader's errand that does not wait for a sweep.
-    fn pressing_duty(&self) -> Option<Duty> {
+    /// The leader's operation that does not wait for a sweep.
+    fn urgent_operation(&self) -> Option<Operation> {
         let machine = self.local.machine();
         if !machine.is_leading() {
             return None;
@@ -228,13 +231,13 @@ impl Hosted {
         let start = self.local.log().start_offset();
         match self.local.tier() {
             None => (self.is_tiering() && machine.is_watermark_settled())
-                .then(|| Duty::Begin(start..machine.high_watermark())),
+                .then(|| Operation::Begin(start..machine.high_watermark())),
             // The local start becomes the log's, so it must not bring deleted records back.
             Some(tier) if self.settings().ends_tiering() => {
-                (start >= tier.start && !self.context.is_restore_held()).then_some(Duty::End)
+                (start >= tier.start && !self.context.is_restore_held()).then_some(Operation::End)
             }
             Some(tier) => {
-                (tier.manifest.is_none() && start > tier.start).then_some(Duty::Skip(start))
+                (tier.manifest.is_none() && start > tier.start).then_some(Operation::Skip(start))
             }
         }
     }
@@ -258,8 +261,10 @@ impl Hosted {
         })
     }
 
-    fn post(&self, duty: Duty) {
+    fn post(&self, operation: Operation) {
         let leader_epoch = self.local.machine().membership().leader_epoch;
-        self.context.keeper.post(self.handle(), leader_epoch, duty);
+        self.context
+            .keeper
+            .post(self.handle(), leader_epoch, operation);
     }
 }

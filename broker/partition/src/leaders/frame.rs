@@ -26,7 +26,7 @@ pub(super) enum Question {
     Written,
     /// As `Trim`, answered when the in-sync replicas have deleted too, or with the failure. Of level 9.
     Delete(Offset),
-    /// As `Time`, but a tiered record is found only as exactly as its block. Of level 10.
+    /// As `Time`, but a tiered record is found only as exactly as its block. Needs feature level 10.
     Near(i64),
 }
 

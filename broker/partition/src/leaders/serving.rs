@@ -27,7 +27,7 @@ const APPEND_TIMEOUT: Duration = Duration::from_secs(10);
 /// Who waits is told for so long; it renews that before.
 const TOLD_FOR: Duration = RENEW.saturating_add(Duration::from_secs(5));
 
-/// How long a read or a search waits for the object store before it is tried again. Shorter than calls wait.
+/// How long a read or a search waits for the object store before it is tried again. A peer call waits longer.
 const STORE_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Largest answer to one read, but for a first batch that is larger.

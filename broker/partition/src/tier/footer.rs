@@ -1,4 +1,4 @@
-//! What a slab of a partition says beside its batches: all that a reader or a new replica needs without the local log.
+//! The footer of a partition's slab. It has all that a reader or a new replica needs without the local log.
 //!
 //! ```text
 //! format u8 | is_stable u8 | count u32, (epoch i32, first offset i64)... | count u32, (producer i64, first i64, marker i64)... | producers

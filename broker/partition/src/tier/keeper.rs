@@ -1,10 +1,10 @@
 //! Submits the leaders' changes to their tiers, and loads the producers that a replica lacks.
 //!
 //! ```text
-//! driver ── errand ──> decisions, with the manifest ──┐
-//! DeleteRecords ──────────────────────────────────────┴─> orders ──> one command for many partitions
+//! driver ── operation ──> decisions, with the manifest ──┐
+//! DeleteRecords ─────────────────────────────────────────┴─> submissions ──> one command for many partitions
 //! ```
-//! A driver posts an errand again for as long as it is needed, so the keeper retries nothing. An order never waits for the store.
+//! A driver posts an operation again for as long as it is needed, so the keeper retries nothing. A submission never waits for the store.
 
 mod decisions;
 
@@ -32,14 +32,14 @@ use super::Remote;
 use crate::driver::Job;
 use crate::{DeleteError, Handle};
 
-/// The orders that wait, and those of one command.
-const ORDERS_MAX: usize = 1000;
-/// Errands of one kind that read from the store at once.
+/// Bounds the submissions that wait, and those of one command.
+const SUBMISSIONS_MAX: usize = 1000;
+/// Operations of one kind that read from the store at once.
 const LOADS_MAX: usize = 16;
 /// The pause after a round in which the store failed.
 const RETRY_INTERVAL: Duration = Duration::from_secs(2);
 
-/// Cheap to clone. Its task starts with the first errand.
+/// Changes the tiers in the metadata for all drivers. Cheap to clone. Its task starts with the first operation.
 #[derive(Clone)]
 pub(crate) struct Keeper(Arc<Inner>);
 
@@ -48,15 +48,15 @@ struct Inner {
     metadata: metadata::Handle,
     remote: Arc<Remote>,
     runtime: runtime::Handle,
-    duties: Board<(Epoch, Duty)>,
-    heirs: Board<(ManifestRef, Offset)>,
+    operations: PendingWork<(Epoch, Operation)>,
+    producer_loads: PendingWork<(ManifestRef, Offset)>,
     /// `None` if the keeper was stopped before it started.
-    running: OnceLock<Option<(mpsc::Sender<Order>, JoinHandle<()>)>>,
+    running: OnceLock<Option<(mpsc::Sender<Submission>, JoinHandle<()>)>>,
 }
 
-/// A leader's errand.
+/// A change of the tier that a leader needs.
 #[derive(Clone, Debug)]
-pub(crate) enum Duty {
+pub(crate) enum Operation {
     /// The log has these committed records.
     Begin(Range<Offset>),
     Expire(Expiry),
@@ -74,15 +74,15 @@ pub(crate) struct Trim {
     pub start: Offset,
 }
 
-struct Order {
+struct Submission {
     changes: Vec<Change>,
     /// Dropped when the command is answered or given up.
     _done: Option<oneshot::Sender<()>>,
 }
 
-/// The latest errand of each replica.
-struct Board<T> {
-    errands: Mutex<HashMap<TopicPartition, (Handle, T)>>,
+/// The latest operation of each replica.
+struct PendingWork<T> {
+    by_partition: Mutex<HashMap<TopicPartition, (Handle, T)>>,
     posted: Notify,
 }
 
@@ -94,22 +94,22 @@ impl Keeper {
             metadata,
             remote,
             runtime: runtime::Handle::current(),
-            duties: Board::new(),
-            heirs: Board::new(),
+            operations: PendingWork::new(),
+            producer_loads: PendingWork::new(),
             running: OnceLock::new(),
         }))
     }
 
-    pub(crate) fn post(&self, replica: Handle, leader_epoch: Epoch, duty: Duty) {
-        if self.orders().is_some() {
-            self.0.duties.post(replica, (leader_epoch, duty));
+    pub(crate) fn post(&self, replica: Handle, leader_epoch: Epoch, operation: Operation) {
+        if self.submissions().is_some() {
+            self.0.operations.post(replica, (leader_epoch, operation));
         }
     }
 
     /// Sends the replica's driver the producers of the slab that has the record before `below`.
     pub(crate) fn inherit(&self, replica: Handle, manifest: ManifestRef, below: Offset) {
-        if self.orders().is_some() {
-            self.0.heirs.post(replica, (manifest, below));
+        if self.submissions().is_some() {
+            self.0.producer_loads.post(replica, (manifest, below));
         }
     }
 
@@ -120,15 +120,15 @@ impl Keeper {
         let begin = trim.begins_at.map(|start| Step::Begin { start, matching });
         let steps = begin.into_iter().chain([Step::Trim { start }]);
         let (done, answered) = oneshot::channel();
-        let order = Order {
+        let submission = Submission {
             changes: steps
                 .map(|step| self.change(partition, epoch, step))
                 .collect(),
             _done: Some(done),
         };
-        let orders = self.orders().ok_or(DeleteError::Stopping)?;
-        orders
-            .send(order)
+        let submissions = self.submissions().ok_or(DeleteError::Stopping)?;
+        submissions
+            .send(submission)
             .await
             .map_err(|_| DeleteError::Stopping)?;
         let _dropped = answered.await;
@@ -144,36 +144,43 @@ impl Keeper {
         Err(DeleteError::NotLeader { leader, epoch })
     }
 
-    /// Call it after the drivers have stopped. The task and the errands hold the keeper.
+    /// Call it after the drivers have stopped. The task and the operations hold the keeper.
     pub(crate) fn stop(&self) {
         if let Some((_, task)) = self.0.running.get_or_init(|| None) {
             task.abort();
         }
-        self.0.duties.errands.lock().clear();
-        self.0.heirs.errands.lock().clear();
+        self.0.operations.by_partition.lock().clear();
+        self.0.producer_loads.by_partition.lock().clear();
     }
 
-    fn orders(&self) -> Option<&mpsc::Sender<Order>> {
+    fn submissions(&self) -> Option<&mpsc::Sender<Submission>> {
         let running = self.0.running.get_or_init(|| {
-            let (orders, ordered) = mpsc::channel(ORDERS_MAX);
-            Some((orders, self.0.runtime.spawn(self.clone().run(ordered))))
+            let (submissions, receiver) = mpsc::channel(SUBMISSIONS_MAX);
+            Some((
+                submissions,
+                self.0.runtime.spawn(self.clone().run(receiver)),
+            ))
         });
-        running.as_ref().map(|(orders, _)| orders)
+        running.as_ref().map(|(submissions, _)| submissions)
     }
 
-    async fn run(self, ordered: mpsc::Receiver<Order>) {
-        let (duties, heirs) = (&self.0.duties, &self.0.heirs);
+    async fn run(self, receiver: mpsc::Receiver<Submission>) {
+        let (operations, producer_loads) = (&self.0.operations, &self.0.producer_loads);
         tokio::join!(
-            self.submit(ordered),
-            duties.serve(|replica, (epoch, duty)| self.carry_out(replica, epoch, duty)),
-            heirs.serve(|replica, (manifest, below)| self.bequeath(replica, manifest, below)),
+            self.submit(receiver),
+            operations
+                .serve(|replica, (epoch, operation)| self.carry_out(replica, epoch, operation)),
+            producer_loads
+                .serve(|replica, (manifest, below)| self.load_producers(replica, manifest, below)),
         );
     }
 
-    async fn submit(&self, mut ordered: mpsc::Receiver<Order>) {
-        let mut orders = Vec::new();
-        while ordered.recv_many(&mut orders, ORDERS_MAX).await > 0 {
-            let changes = orders.iter().flat_map(|order| &order.changes);
+    async fn submit(&self, mut receiver: mpsc::Receiver<Submission>) {
+        let mut submissions = Vec::new();
+        while receiver.recv_many(&mut submissions, SUBMISSIONS_MAX).await > 0 {
+            let changes = submissions
+                .iter()
+                .flat_map(|submission| &submission.changes);
             let changes = changes.copied().collect();
             let command = Command::Archive(Request::Tier { changes });
             match self.0.metadata.submit(command).await {
@@ -182,7 +189,7 @@ impl Keeper {
                     tracing::warn!(?answer, "the starts of tiered partitions were not changed")
                 }
             }
-            orders.clear();
+            submissions.clear();
         }
     }
 
@@ -190,24 +197,24 @@ impl Keeper {
         &self,
         replica: Handle,
         epoch: Epoch,
-        duty: Duty,
+        operation: Operation,
     ) -> Result<(), archive::Error> {
-        let step = match duty {
-            Duty::Begin(committed) => Some(Step::Begin {
+        let step = match operation {
+            Operation::Begin(committed) => Some(Step::Begin {
                 start: committed.start,
                 matching: match self.matching(&replica, &committed).await {
                     Err(error) if error.is_damage() => None,
                     matching => matching?,
                 },
             }),
-            Duty::Expire(expiry) => self.expire(&replica, expiry).await?,
-            Duty::Skip(start) => Some(Step::Trim { start }),
-            Duty::End => Some(Step::End),
+            Operation::Expire(expiry) => self.expire(&replica, expiry).await?,
+            Operation::Skip(start) => Some(Step::Trim { start }),
+            Operation::End => Some(Step::End),
         };
-        if let Some((step, orders)) = step.zip(self.orders()) {
+        if let Some((step, submissions)) = step.zip(self.submissions()) {
             let changes = vec![self.change(replica.partition(), epoch, step)];
-            let _stopped = orders
-                .send(Order {
+            let _stopped = submissions
+                .send(Submission {
                     changes,
                     _done: None,
                 })
@@ -258,7 +265,7 @@ impl Keeper {
         Ok((start > expiry.tier.start).then_some(Step::Trim { start }))
     }
 
-    async fn bequeath(
+    async fn load_producers(
         &self,
         replica: Handle,
         manifest: ManifestRef,
@@ -308,33 +315,35 @@ impl std::fmt::Debug for Keeper {
     }
 }
 
-impl<T> Board<T> {
+impl<T> PendingWork<T> {
     fn new() -> Self {
         Self {
-            errands: Mutex::default(),
+            by_partition: Mutex::default(),
             posted: Notify::new(),
         }
     }
 
-    fn post(&self, replica: Handle, errand: T) {
+    fn post(&self, replica: Handle, operation: T) {
         let partition = replica.partition();
-        self.errands.lock().insert(partition, (replica, errand));
+        self.by_partition
+            .lock()
+            .insert(partition, (replica, operation));
         self.posted.notify_one();
     }
 
-    /// Runs the errands in rounds, and reports one failure of each round.
+    /// Runs the operations in rounds, and reports one failure of each round.
     async fn serve<F>(&self, run: impl Fn(Handle, T) -> F)
     where
         F: Future<Output = Result<(), archive::Error>>,
     {
         loop {
             self.posted.notified().await;
-            let mut waiting = std::mem::take(&mut *self.errands.lock()).into_values();
+            let mut waiting = std::mem::take(&mut *self.by_partition.lock()).into_values();
             let (mut running, mut failure) = (FuturesUnordered::new(), None);
             loop {
                 let room = LOADS_MAX - running.len();
-                for (replica, errand) in waiting.by_ref().take(room) {
-                    running.push(run(replica, errand));
+                for (replica, operation) in waiting.by_ref().take(room) {
+                    running.push(run(replica, operation));
                 }
                 match running.next().await {
                     Some(outcome) => failure = outcome.err().or(failure),
@@ -342,7 +351,7 @@ impl<T> Board<T> {
                 }
             }
             if let Some(error) = failure {
-                tracing::warn!(%error, "the upkeep of a tiered partition waits for the object store");
+                tracing::warn!(%error, "the maintenance of a tiered partition waits for the object store");
                 tokio::time::sleep(RETRY_INTERVAL).await;
             }
         }

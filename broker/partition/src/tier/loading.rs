@@ -234,7 +234,7 @@ impl Remote {
     async fn download(self: &Arc<Self>, place: Place) -> Result<Arc<Piece>, Error> {
         let (slab, block) = (place.slab, place.block);
         let rate = &self.surroundings.fetch_rate;
-        self.pace.admit(block.extent.len, rate).await;
+        self.limiter.admit(block.extent.len.into(), rate).await;
         let stores = self.stores_of(&slab.object);
         let chunk = self.request(&slab.object, stores.block(&slab, &block));
         let bytes = chunk.await?.bytes;

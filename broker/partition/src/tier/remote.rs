@@ -19,8 +19,8 @@ use super::demands::Demands;
 use super::footer::Extra;
 use super::memo::Memo;
 use super::metrics::Metrics;
-use super::pace::Pace;
 use super::piece::Contents;
+use super::rate_limiter::RateLimiter;
 
 /// Requests to the store at a time.
 const REQUESTS_MAX: usize = 64;
@@ -43,7 +43,7 @@ pub struct Remote {
     /// Held by the first of the loads that wait for room in the cache.
     pub(super) turn: tokio::sync::Mutex<()>,
     pub(super) room_freed: Notify,
-    pub(super) pace: Pace,
+    pub(super) limiter: RateLimiter,
     pub(super) preparations: Arc<Semaphore>,
     pub(super) metrics: Metrics,
     requests: Semaphore,
@@ -72,7 +72,7 @@ impl Remote {
             demands: Mutex::default(),
             turn: tokio::sync::Mutex::default(),
             room_freed: Notify::new(),
-            pace: Pace::default(),
+            limiter: RateLimiter::default(),
             preparations: Arc::new(Semaphore::new(PREPARATIONS_MAX)),
             metrics: Metrics::default(),
             requests: Semaphore::new(REQUESTS_MAX),

@@ -343,9 +343,9 @@ async fn the_newest_time_is_not_that_of_a_deleted_record() {
 
 #[tokio::test]
 async fn a_load_waits_for_the_rate_until_the_limit_is_lifted() {
-    let (pace, rate) = (super::pace::Pace::default(), std::cell::Cell::new(Some(1)));
-    pace.admit(1 << 20, || rate.get()).await;
-    let mut second = Box::pin(pace.admit(1, || rate.get()));
+    let (limiter, rate) = (super::RateLimiter::default(), std::cell::Cell::new(Some(1)));
+    limiter.admit(1 << 20, || rate.get()).await;
+    let mut second = Box::pin(limiter.admit(1, || rate.get()));
     assert!(futures::poll!(&mut second).is_pending());
     rate.set(None);
     second.await;

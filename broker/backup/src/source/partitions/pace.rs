@@ -1,12 +1,7 @@
-//! Holds the uploads of tiered partitions to `remote.log.manager.copy.max.bytes.per.second`.
+//! Fits the speed, the sizes and the deadlines of tiered uploads to `remote.log.manager.copy.max.bytes.per.second`.
 
-use std::time::Duration;
+use broker_partition::tier::RateLimiter;
 
-use tokio::sync::Mutex;
-use tokio::time::{Instant, sleep};
-
-/// A changed rate takes effect after this time.
-const SLEEP_MAX: Duration = Duration::from_secs(1);
 /// A slab takes about so many seconds of the rate, so that slow uploads still free the disk in steps.
 const SLAB_SECONDS: u64 = 10;
 const SIZE_BYTES_MIN: u64 = 64 << 10;
@@ -16,39 +11,32 @@ const SHARES: u64 = 16;
 
 type Rate = Box<dyn Fn() -> Option<u64> + Send + Sync>;
 
-/// One for the broker.
+/// The upload rate that all jobs of a broker share.
 pub(super) struct Pace {
     rate: Rate,
-    /// The admitted bytes that the rate had not covered at that time. Jobs wait in turn for the lock.
-    debt: Mutex<(f64, Instant)>,
+    limiter: RateLimiter,
 }
 
 impl Pace {
     pub(super) fn new(rate: impl Fn() -> Option<u64> + Send + Sync + 'static) -> Self {
         Self {
-            rate: Box::new(move || rate().map(|rate| rate.max(1))),
-            debt: Mutex::new((0.0, Instant::now())),
+            rate: Box::new(rate),
+            limiter: RateLimiter::default(),
         }
+    }
+
+    fn rate(&self) -> Option<u64> {
+        (self.rate)().map(|rate| rate.max(1))
     }
 
     /// Waits until the rate has covered all bytes that were admitted before.
     pub(super) async fn admit(&self, bytes: usize) {
-        let mut debt = self.debt.lock().await;
-        while let Some(rate) = (self.rate)() {
-            let (now, rate) = (Instant::now(), rate as f64);
-            let owed = debt.0 - (now - debt.1).as_secs_f64() * rate;
-            if owed < 1.0 {
-                *debt = (bytes as f64, now);
-                return;
-            }
-            *debt = (owed, now);
-            sleep(Duration::from_secs_f64(owed / rate).min(SLEEP_MAX)).await;
-        }
+        self.limiter.admit(bytes as u64, || self.rate()).await;
     }
 
     /// The sizes of a slab and of a block, given those without a rate.
     pub(super) fn sizes(&self, (slab, block): (u64, usize)) -> (u64, usize) {
-        let rate = (self.rate)().unwrap_or(u64::MAX);
+        let rate = self.rate().unwrap_or(u64::MAX);
         let paced_slab = rate.saturating_mul(SLAB_SECONDS).max(SIZE_BYTES_MIN);
         let paced_block = usize::try_from(rate.max(SIZE_BYTES_MIN)).unwrap_or(block);
         (slab.min(paced_slab), block.min(paced_block))
@@ -56,7 +44,9 @@ impl Pace {
 
     /// The argument of [`archive::Slabs::allow_for`] for a job of this size.
     pub(super) fn allowance(&self, bytes: u64) -> u64 {
-        let slowdown = (self.rate)().map_or(1, |rate| SHARES * DEADLINE_BYTES_PER_SECOND / rate);
+        let slowdown = self
+            .rate()
+            .map_or(1, |rate| SHARES * DEADLINE_BYTES_PER_SECOND / rate);
         bytes.saturating_mul(slowdown.max(1))
     }
 }

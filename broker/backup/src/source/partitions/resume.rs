@@ -12,7 +12,7 @@ pub(super) struct History {
     pub(super) start: Offset,
 }
 
-/// Where an upload begins.
+/// The beginning of an upload.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Resumed {
     pub(super) covered: Covered,

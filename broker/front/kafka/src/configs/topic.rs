@@ -2,6 +2,7 @@
 
 use api::config::{Layers, Scope, catalogue};
 use broker_config::effective::with_layers;
+use broker_config::tiering::Rules;
 use kafka_wire::ErrorCode;
 use machine::metadata::image::ConfigResource;
 
@@ -11,6 +12,9 @@ use crate::topics::Failure;
 
 /// Checks what would hold after `changes`.
 pub(super) fn check(front: &Front, id: &ConfigResource, changes: &[Change]) -> Result<(), Failure> {
+    Rules::of(&front.config)
+        .require_store(changes)
+        .map_err(|why| Failure::new(ErrorCode::InvalidConfig, why))?;
     let image = front.metadata.image();
     let (least, most) = ("min.compaction.lag.ms", "max.compaction.lag.ms");
     with_layers(&front.config, &image, id, |layers| {

@@ -1,4 +1,4 @@
-//! One controller's hold on the timeline: it takes the timeline up, and makes sure that no copy of the cluster uses it.
+//! One controller's ownership of the timeline: it acquires the timeline, and makes sure that no copy of the cluster uses it.
 
 use std::sync::Arc;
 
@@ -11,7 +11,7 @@ use uuid::Uuid;
 
 use super::{Controller, Halt};
 
-pub(super) struct Tenure<'a> {
+pub(super) struct Ownership<'a> {
     pub(super) controller: &'a Controller,
     /// The writer of this controller's points.
     pub(super) token: Uuid,
@@ -35,7 +35,7 @@ fn is_own(timeline: &rules::Timeline, newest: &Summary) -> bool {
         || (newest.point.number == recorded + 1 && timeline.writers.contains(&newest.writer))
 }
 
-impl<'a> Tenure<'a> {
+impl<'a> Ownership<'a> {
     pub(super) fn new(controller: &'a Controller) -> Self {
         Self {
             controller,
@@ -45,7 +45,7 @@ impl<'a> Tenure<'a> {
     }
 
     /// Probes the store, and begins a timeline if the cluster has none there.
-    pub(super) async fn take_up(&self) -> Result<Timeline, Halt> {
+    pub(super) async fn acquire(&self) -> Result<Timeline, Halt> {
         let (store, fresh) = (&self.controller.store, Uuid::new_v4());
         let id = |image: Arc<Image>| image.archive.timeline.as_ref().map(|of| of.id);
         let probed = store.probe(id(self.image()).unwrap_or(fresh));
@@ -59,7 +59,7 @@ impl<'a> Tenure<'a> {
         Ok(store.timeline(id(self.image()).ok_or(Halt::Superseded)?))
     }
 
-    /// The timeline's last point, which the store may have lost. A point of another cluster ends the tenure.
+    /// The timeline's last point, which the store may have lost. A point of another cluster ends the ownership.
     pub(super) async fn last_point(&self, timeline: &Timeline) -> Result<Option<PointRef>, Halt> {
         let image = self.image();
         let kept = kept(&image, timeline)?;

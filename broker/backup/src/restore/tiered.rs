@@ -22,7 +22,7 @@ pub(super) struct Tiered(BTreeMap<LogKey, Stored>);
 
 /// The beginning of a local log.
 #[derive(Default)]
-pub(super) struct Seam {
+pub(super) struct LocalStart {
     pub(super) offset: i64,
     pub(super) producers: Producers,
 }
@@ -67,20 +67,20 @@ impl Tiered {
     }
 
     /// Reads one manifest and one footer for each of these logs that is tiered.
-    pub(super) async fn seams(
+    pub(super) async fn local_starts(
         &self,
         (store, catalog): (&Stores, &Catalog),
         logs: impl Iterator<Item = LogKey>,
-    ) -> Result<BTreeMap<LogKey, Seam>, Trouble> {
+    ) -> Result<BTreeMap<LogKey, LocalStart>, Trouble> {
         let mut reads = Vec::new();
         for log in logs {
             if let Some((stored, head)) = self.get(log).zip(catalog.heads.get(&log)) {
                 let wanted = local_from(head, &stored.manifest);
-                reads.push(seam(store.clone(), stored, wanted));
+                reads.push(local_start(store.clone(), stored, wanted));
             }
         }
-        let seams = stream::iter(reads).buffer_unordered(MANIFESTS_AHEAD);
-        seams.try_collect().await
+        let local_starts = stream::iter(reads).buffer_unordered(MANIFESTS_AHEAD);
+        local_starts.try_collect().await
     }
 }
 
@@ -112,20 +112,24 @@ fn tail_bytes(head: &Head, manifest: &ManifestRef) -> u64 {
 ///
 /// A transaction may span that offset. It was decided before its slab was written, and the footer lists it if it was aborted.
 /// Its later batches open it in the local log, and its marker is in the point.
-async fn seam(store: Stores, stored: Stored, wanted: i64) -> Result<(LogKey, Seam), Trouble> {
+async fn local_start(
+    store: Stores,
+    stored: Stored,
+    wanted: i64,
+) -> Result<(LogKey, LocalStart), Trouble> {
     let slabs = store.manifest(&stored.manifest).await?.slabs;
     let is_below = |slab: &&Slab| stored.start.0 < slab.to && slab.to <= wanted;
-    let seam = match slabs.iter().rfind(is_below) {
-        Some(slab) => Seam {
+    let local_start = match slabs.iter().rfind(is_below) {
+        Some(slab) => LocalStart {
             offset: slab.to,
             producers: extra(slab, store.footer(slab).await?.extra)?.producers,
         },
-        None => Seam {
+        None => LocalStart {
             offset: stored.start.0,
-            ..Seam::default()
+            ..LocalStart::default()
         },
     };
-    Ok((LogKey::Partition(stored.partition), seam))
+    Ok((LogKey::Partition(stored.partition), local_start))
 }
 
 pub(super) fn extra(slab: &Slab, bytes: bytes::Bytes) -> Result<Extra, Trouble> {

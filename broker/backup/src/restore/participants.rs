@@ -37,7 +37,7 @@ pub(super) fn silent(
 }
 
 /// The brokers that get the data, or why the restore waits. It does not wait for the `lost` ones.
-pub(super) fn roll_call(
+pub(super) fn select_brokers(
     settings: &Settings,
     reports: &Reports,
     lost: &[BrokerId],
@@ -76,7 +76,7 @@ pub(super) fn absence(id: BrokerId) -> String {
     format!("broker {id} has not registered or does not answer; start it")
 }
 
-/// For a broker that has registered.
+/// The message about a registered broker that does not answer.
 pub(super) fn loss(id: BrokerId, settings: Option<&Settings>) -> String {
     let after = settings.map(|of| format!("{} s of ", of.patience.as_secs()));
     format!(
@@ -111,7 +111,7 @@ mod tests {
                 };
                 (BrokerId(*id), report)
             });
-            roll_call(&settings, &reports.collect(), lost).map(|brokers| brokers.len())
+            select_brokers(&settings, &reports.collect(), lost).map(|brokers| brokers.len())
         };
         let four = [(0, &same), (1, &same), (2, &same), (3, &same)];
         assert_eq!(call(&four, &[]), Ok(4));
