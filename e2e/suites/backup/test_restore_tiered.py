@@ -203,3 +203,40 @@ class Tiered(Case):
         self.assertEqual(tiering["partitions"], 2)
         self.assertGreater(tiering["bytes"], 2 * (SIZE - MIB))
         self.assert_same(read_stream(cluster, "old"), VALUES)
+
+    def test_a_new_timeline_during_a_restore_copies_the_slabs_again_and_keeps_the_replicas(self):
+        cluster = self.backed_up(self.folder(), 3, QUICK)
+        cluster.topic("orders", 3, TIERED)
+        for partition in range(3):
+            cluster.produce("orders", VALUES, partition)
+        await_slabs(cluster, 3 * (SIZE - MIB))
+        cluster.await_point()
+        # A broker without the store does no work for the job, so the topic is not created.
+        *working, idle = cluster.brokers
+        keys = idle.config.read_text()
+        idle.stop()
+        idle.config.write_text("".join(line for line in keys.splitlines(keepends=True) if not line.startswith((OWN, "millrace.backup."))))
+        idle.start()
+        earlier = {folder for broker in working for folder in broker.data.glob("partitions/*")}
+        cluster.admin("PUT", "restores/job", {"kind": "topic", "name": "orders", "as": "old"})
+
+        def has_slabs():
+            job = cluster.answer("restores/job")
+            return not job["problem"] and job["bytes_done"] > job["bytes_total"] // 4
+
+        until("copied slabs", has_slabs)
+        cluster.admin("POST", "backup/timeline")
+        laid_out = {broker: [folder for folder in broker.data.glob("partitions/*") if folder not in earlier] for broker in working}
+        opened = {folder: os.open(folder, os.O_RDONLY) for folders in laid_out.values() for folder in folders}
+        for descriptor in opened.values():
+            self.addCleanup(os.close, descriptor)
+        copier = until("another copy", lambda: next((of for of in working if "copied again" in of.log.read_text()), None))
+        until("copied slabs", has_slabs)
+        self.assertEqual([os.path.samestat(folder.stat(), os.fstat(opened[folder])) for folder in laid_out[copier]], [True] * 3)
+
+        idle.stop()
+        idle.config.write_text(keys)
+        idle.start()
+        until("the topic", lambda: cluster.answer("restores/job")["state"] == "done")
+        for partition in range(3):
+            self.assert_same(cluster.values("old", partition), VALUES)

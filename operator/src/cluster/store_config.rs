@@ -173,10 +173,13 @@ pub(super) fn has_store(file: &BTreeMap<String, String>) -> bool {
     purposes.iter().any(|of| file.contains_key(&of.key("url")))
 }
 
-/// The keys of a configuration file that choose what is restored.
+/// The keys of a configuration file that choose what is restored, and the place to which tiered records are then copied.
 pub(super) fn restore_keys(file: &BTreeMap<String, String>) -> Vec<(&String, &String)> {
-    let all = file.iter();
-    all.filter(|(key, _)| key.starts_with(Purpose::Restore.prefix()))
+    let (all, own) = (
+        file.iter(),
+        ["url", "endpoint"].map(|of| Purpose::Own.key(of)),
+    );
+    all.filter(|(key, _)| key.starts_with(Purpose::Restore.prefix()) || own.contains(*key))
         .collect()
 }
 

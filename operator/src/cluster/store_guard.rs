@@ -3,13 +3,12 @@
 //! The pod template keeps its keys and Secrets for such a store, and the other changes of the edit go on.
 
 use api::admin::TieringStatus;
-use crds::broker_cluster::CONFIRM_STORE_CHANGE;
+use crds::broker_cluster::{CONFIRM_STORE_CHANGE, RestorePhase};
 use kube::ResourceExt;
 
 use super::deployed::Deployed;
 use super::live_config::Properties;
 use super::pass::Pass;
-use super::restore;
 use super::store_config::Purpose;
 use super::validated::Cluster;
 use super::view::View;
@@ -27,26 +26,34 @@ enum Need {
     Partitions(u64),
 }
 
+/// The operator's knowledge of the cluster's restore.
+#[derive(Clone, Copy)]
+struct Known {
+    /// The spec has `restore`.
+    is_asked: bool,
+    phase: Option<RestorePhase>,
+    /// A broker has told the phase in this reconcile. Otherwise the cluster may have opened since.
+    is_fresh: bool,
+}
+
 pub(super) fn step(pass: &mut Pass<'_>, view: &View, cluster: &mut Cluster, before: &Deployed) {
     let Some(running) = view.template_file(before) else {
         return;
     };
     let generation = pass.object.metadata.generation.unwrap_or_default();
     let confirmed = pass.object.annotations().get(CONFIRM_STORE_CHANGE);
-    if confirmed == Some(&generation.to_string())
-        || view.lacks_backup
-        || restore::is_under_way(&pass.status)
-    {
+    if confirmed == Some(&generation.to_string()) || view.lacks_backup {
         return;
     }
+    let known = Known {
+        is_asked: pass.object.spec.restore.is_some(),
+        phase: pass.status.restore.as_ref().map(|of| of.phase),
+        is_fresh: view.restore.is_some(),
+    };
     let tiering = view.backup.as_ref().map(|seen| &seen.tiering);
     let confirm = format!("annotate the cluster with {CONFIRM_STORE_CHANGE}={generation}");
     for purpose in [Purpose::Own, Purpose::Restore] {
-        let is_read = match purpose {
-            // A cluster that waits for its restore has written nothing.
-            Purpose::Own => pass.object.spec.restore.is_none() || pass.status.restore.is_some(),
-            Purpose::Restore => restore::is_open(&pass.status),
-        };
+        let is_read = tiering.is_some() || may_be_read(purpose, known);
         if !is_read || !leaves(purpose, &running, &cluster.properties) {
             continue;
         }
@@ -54,6 +61,20 @@ pub(super) fn step(pass: &mut Pass<'_>, view: &View, cluster: &mut Cluster, befo
             keep(purpose, cluster, &running, before);
             tell(pass, purpose, &need, &confirm);
         }
+    }
+}
+
+/// Whether a store may have tiered records, while no broker serves and tells.
+///
+/// A restore that has not opened may be corrected. Its removal waits, because an open cluster cannot get `restore` back.
+fn may_be_read(purpose: Purpose, known: Known) -> bool {
+    let is_removed = purpose == Purpose::Restore && !known.is_asked;
+    match known.phase {
+        Some(RestorePhase::Held | RestorePhase::Finished) => true,
+        Some(RestorePhase::Copying) => is_removed || !known.is_fresh,
+        Some(RestorePhase::Preparing) => is_removed && !known.is_fresh,
+        Some(RestorePhase::Ignored) => purpose == Purpose::Own,
+        None => purpose == Purpose::Own && !known.is_asked,
     }
 }
 

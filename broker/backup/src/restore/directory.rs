@@ -54,9 +54,10 @@ pub(super) fn complete(directory: &Path, attempt: Uuid) -> io::Result<()> {
     mark(directory, &attempt.to_string())
 }
 
-/// The cluster has opened, so the logs are its own.
+/// The cluster has opened, so the logs are its own. A marker that came back after a power cut could have them removed.
 pub(super) fn end(directory: &Path) -> io::Result<()> {
-    unless_missing(fs::remove_file(directory.join(MARKER)))
+    let removed = fs::remove_file(directory.join(MARKER));
+    unless_missing(removed.and_then(|()| File::open(directory)?.sync_all()))
 }
 
 pub(super) fn scratch(directory: &Path) -> PathBuf {

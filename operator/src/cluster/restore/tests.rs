@@ -89,6 +89,14 @@ fn a_restoring_broker_restarts_only_for_a_correction() {
 }
 
 #[test]
+fn a_restoring_broker_gets_another_own_store_before_it_writes_to_the_old_one() {
+    let spec = |url: &str| json!({ "objectStore": { "url": url }, "restore": { "from": { "url": "s3://old" } } });
+    let copying = seen(admin::RestorePhase::Copying, None);
+    let found = fate(&spec("s3://a"), &spec("s3://b"), copying);
+    assert_eq!(found, "restarts at once");
+}
+
+#[test]
 fn an_image_that_would_start_empty_fails_in_the_init_container_and_is_named() {
     let arguments = |spec: Value| {
         let set = statefulset::build(&validated(spec)).unwrap();

@@ -73,3 +73,30 @@ fn a_store_is_needed_unless_the_brokers_say_otherwise() {
     assert_eq!(need(Purpose::Restore, Some(&seen)), None);
     assert_eq!(need(Purpose::Restore, None), Some(Need::Unknown));
 }
+
+#[test]
+fn a_restore_that_may_open_keeps_its_source_and_can_still_be_corrected() {
+    use RestorePhase::{Copying, Held, Preparing};
+    for (phase, is_fresh, holds_correction, holds_removal) in [
+        (None, false, false, false),
+        (Some(Preparing), true, false, false),
+        (Some(Preparing), false, false, true),
+        (Some(Copying), true, false, true),
+        (Some(Copying), false, true, true),
+        (Some(Held), true, true, true),
+    ] {
+        let holds = |is_asked| {
+            let known = Known {
+                is_asked,
+                phase,
+                is_fresh,
+            };
+            may_be_read(Purpose::Restore, known)
+        };
+        assert_eq!(
+            (holds(true), holds(false)),
+            (holds_correction, holds_removal),
+            "{phase:?} {is_fresh}"
+        );
+    }
+}
