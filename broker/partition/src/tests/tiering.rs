@@ -177,3 +177,14 @@ async fn the_end_of_tiering_gives_up_the_records_that_are_only_in_the_store() {
             .await;
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_compacted_topic_that_asks_for_tiering_deletes_its_records_as_before() {
+    let cluster = cluster().await;
+    let configs = [ENABLE, FOR_EVER, ("cleanup.policy", "compact,delete")];
+    let partition = cluster.topic(&[1], &configs).await;
+    let leader = cluster.handle(1, partition);
+    put(&leader, "a").await;
+    assert_eq!(leader.delete_records(Offset(1)).await, Ok(Offset(1)));
+    assert_eq!(leader.tier(), None);
+}
