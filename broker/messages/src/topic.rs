@@ -83,6 +83,9 @@ impl Browser {
         if let Ok(answer) = tokio::time::timeout_at(deadline, question).await {
             return answer.map_err(|error| format!("partition {number}: {}", error.to_string()));
         }
+        if let Some(why) = self.leaders.store_failure(place) {
+            return Err(format!("partition {number}: {why}"));
+        }
         if let Some(leader) = self.leaders.leader(place) {
             return Err(format!(
                 "partition {number}: its leader, broker {leader}, did not answer in time"

@@ -15,6 +15,7 @@ mod run;
 mod serving;
 #[cfg(feature = "testing")]
 pub mod simulated;
+mod store_failures;
 #[cfg(test)]
 mod tests;
 mod waits;
@@ -32,6 +33,7 @@ use model::{BrokerId, Offset, TopicPartition};
 
 use self::frame::{Answer, Notice, Question};
 use self::serving::Server;
+use self::store_failures::StoreFailures;
 use self::waits::Waits;
 use crate::Roster;
 
@@ -79,6 +81,7 @@ struct Inner {
     server: Server,
     waits: Arc<Waits>,
     producer_ids: ProducerIds,
+    store_failures: StoreFailures,
 }
 
 impl Leaders {
@@ -98,6 +101,7 @@ impl Leaders {
             server,
             waits,
             producer_ids: ProducerIds::default(),
+            store_failures: StoreFailures::default(),
         }))
     }
 
@@ -303,9 +307,10 @@ impl Leaders {
         loop {
             let known = leader(&images.borrow_and_update(), partition)?;
             if let Some(known) = known {
-                let answer = self.ask_one(known, partition, question.clone()).await;
-                if !matches!(answer, Answer::Again) {
-                    return Ok(answer);
+                match self.ask_one(known, partition, question.clone()).await {
+                    Answer::Again => {}
+                    Answer::StoreFailed(why) => self.0.store_failures.note(partition, why),
+                    answer => return Ok(answer),
                 }
             }
             let elsewhere = images.wait_for(|image| leader(image, partition) != Ok(known));
@@ -328,6 +333,11 @@ impl Leaders {
         let answer = self.0.mesh.call(leader, Service::Leader, request).await;
         let answer = answer.ok().and_then(|answer| Answer::decode(answer).ok());
         answer.unwrap_or(Answer::Again)
+    }
+
+    /// The reason for which the leader could not read tiered records in the last seconds.
+    pub fn store_failure(&self, partition: TopicPartition) -> Option<String> {
+        self.0.store_failures.recent(partition)
     }
 
     /// Who leads, as far as this broker knows.

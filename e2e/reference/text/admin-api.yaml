@@ -64,7 +64,7 @@ descriptions:
     Cordons brokers. They get no new replicas, and the controller moves everything off them. Answers 409 if a replication
     factor or a zone rule would break.
   GET /v1/backup: The state of the backup, its window, and the named backups.
-  POST /v1/backup/timeline: Leaves the timeline in the store as it is. The next point begins a new one.
+  POST /v1/backup/timeline: Leaves the timeline in the store as it is. The cluster begins a new one, and copies its tiered records there.
   GET /v1/backups/{name}: One named backup.
   PUT /v1/backups/{name}: Keeps the next whole point beyond the window. A repeated request only changes for how long.
   DELETE /v1/backups/{name}: Lets the point expire with the window.

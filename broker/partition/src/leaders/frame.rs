@@ -44,6 +44,8 @@ pub(super) enum Answer {
     /// Also where a read was out of range.
     Ends(Ends),
     Found(Offset),
+    /// As `Again`, because the object store did not give tiered records. Needs feature level 10.
+    StoreFailed(String),
 }
 
 /// One-way messages.
@@ -85,6 +87,7 @@ const REFUSED: u8 = 3;
 const BATCHES: u8 = 4;
 const RANGE: u8 = 5;
 const FOUND: u8 = 6;
+const STORE_FAILED: u8 = 7;
 
 const WAITING: u8 = 1;
 const MOVED: u8 = 2;
@@ -161,6 +164,10 @@ impl Answer {
                 out.put_u8(REFUSED);
                 out.put_slice(why.as_bytes());
             }
+            Self::StoreFailed(why) => {
+                out.put_u8(STORE_FAILED);
+                out.put_slice(why.as_bytes());
+            }
             Self::Read(batches) => {
                 out.reserve(1 + batches.iter().map(Bytes::len).sum::<usize>());
                 out.put_u8(BATCHES);
@@ -187,6 +194,7 @@ impl Answer {
             APPENDED => Self::Appended,
             BROKEN => Self::Broken,
             REFUSED => Self::Refused(String::from_utf8_lossy(&input).into_owned()),
+            STORE_FAILED => Self::StoreFailed(String::from_utf8_lossy(&input).into_owned()),
             BATCHES if input.is_empty() => Self::Read(Vec::new()),
             BATCHES => Self::Read(vec![input]),
             RANGE => Self::Ends(Ends {

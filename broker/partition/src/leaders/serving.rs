@@ -134,6 +134,7 @@ impl Server {
                     false => Answer::Again,
                 }
             }
+            Err(ReadError::Store(why)) => Answer::StoreFailed(why),
             Err(error) => {
                 tracing::debug!(%error, "a partition cannot be read now; it is tried again");
                 Answer::Again
@@ -269,6 +270,7 @@ async fn time(replica: &Handle, timestamp: i64, precision: Precision, readers: &
     match in_time(replica, searching).await {
         Ok(Some(found)) => Answer::Found(found.offset.min(ends.end)),
         Ok(None) => Answer::Found(ends.end),
+        Err(ReadError::Store(why)) => Answer::StoreFailed(why),
         Err(error) => {
             tracing::debug!(%error, "a partition cannot be searched now; it is tried again");
             Answer::Again

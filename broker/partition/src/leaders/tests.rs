@@ -42,6 +42,7 @@ fn what_brokers_ask_and_answer_survives_the_way() {
         Answer::Appended,
         Answer::Broken,
         Answer::Refused("too large".to_owned()),
+        Answer::StoreFailed("an object is missing".to_owned()),
         Answer::Read(Vec::new()),
         Answer::Read(vec![Bytes::from_static(b"batches")]),
         Answer::Ends(ends),
