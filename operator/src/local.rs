@@ -231,6 +231,12 @@ async fn bring_up(
         "{} brokers ready after {seconds:.1} s",
         layout.brokers
     ));
+    if let Ok(status) = admin.backup().await
+        && status.store.is_none()
+        && let Some(problem) = status.tiering.problem
+    {
+        report.say(problem);
+    }
     for line in &manifests.skipped {
         report.say(format_args!("skipped, not a Millrace resource: {line}"));
     }

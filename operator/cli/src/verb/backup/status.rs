@@ -5,6 +5,7 @@ use api::admin::{BackupPoint, BackupState, BackupStatus, NamedBackup, NamedBacku
 
 use super::{point, time};
 use crate::output::{self, Format, Table, counted, duration, known, section};
+use crate::verb::cluster::size;
 
 pub(super) fn show(format: Format, status: &BackupStatus) -> Result<()> {
     output::show(format, status, summary)?;
@@ -51,8 +52,8 @@ fn summary(status: &BackupStatus) -> Table<2> {
     row("still uploading", incomplete);
     let tiering = &status.tiering;
     let (partitions, inherited) = (tiering.partitions, tiering.inherited_partitions);
-    let mebibytes = tiering.bytes.div_ceil(1 << 20);
-    let tiered = format!("{}, {mebibytes} MiB", counted(partitions, "partition"));
+    let stored = size(tiering.bytes);
+    let tiered = format!("{}, {stored}", counted(partitions, "partition"));
     let copying = counted(inherited, "partition");
     let copying = format!("{copying} with objects of an earlier timeline");
     row("tiered", (partitions > 0).then_some(tiered));
