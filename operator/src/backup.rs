@@ -31,9 +31,9 @@ impl Action for Backup {
         let known = found(brokers.named_backup(&name).await).doing("show the backup")?;
         let before = self.status.clone().unwrap_or_default();
         if is_lost(&before, known.as_ref()) {
-            let cluster = around.cluster.valid().and_then(|of| of.status.as_ref());
-            let timeline = cluster.and_then(|of| of.backup.as_ref()?.timeline.as_deref());
-            let summary = lost(&before, timeline);
+            let backup = Box::pin(brokers.backup()).await;
+            let timeline = backup.doing("show the cluster's backup")?.timeline;
+            let summary = lost(&before, timeline.as_deref());
             return Ok((before, summary));
         }
         let named = match known.filter(|known| known.keep_ms == wanted.keep_ms) {

@@ -20,8 +20,12 @@ use crate::declared::{
     Cause, Installation, Surroundings, is_paused, queue_demand, refusals_of, topic_demands,
 };
 use crate::error::{Doing, Error, found};
-use crate::plan::restore::{check_owner, predecessor, report, request};
+use crate::plan::restore::{
+    RUNNING_MAX, check_owner, check_shown_topic, has_room, predecessor, report, request,
+};
 use crate::tenancy::Footprint;
+
+mod turn;
 
 /// For this long after its start, a job may be unknown to a broker that lags.
 const SPREAD_SECONDS: i64 = 30;
@@ -60,7 +64,7 @@ impl Action for Restore {
             None if is_paused(self) => Ok((before, action::paused())),
             None => {
                 let job = Box::pin(start(self, &id, around, installation)).await?;
-                Ok(report(&job))
+                Ok(job.map_or_else(|| (before, queued()), |job| report(&job)))
             }
         }
     }
@@ -71,13 +75,13 @@ impl Action for Restore {
     }
 }
 
-/// Returns the new job, the plan of a dry run, or an earlier job that has done the work.
+/// Returns the new job, the plan of a dry run, or an earlier job that has done the work. `None` while the namespace has no room.
 async fn start(
     restore: &Restore,
     id: &str,
     around: Surroundings<'_>,
     installation: &Installation,
-) -> Result<RestoreJob, Error> {
+) -> Result<Option<RestoreJob>, Error> {
     let (brokers, asked) = (around.brokers, request(&restore.spec));
     let namespace = restore.namespace().unwrap_or_default();
     let is_tenant = (around.cluster.valid()).is_some_and(|of| of.tenant(&namespace).is_some());
@@ -94,24 +98,42 @@ async fn start(
         && let Some(job) = done_before(&asked, brokers).await?
     {
         permit(&job)?;
-        return Ok(job);
+        return Ok(Some(job));
+    }
+    let is_limited = !is_at_home && !restore.spec.dry_run;
+    let turn = is_limited.then(|| turn::Turn::take(&namespace));
+    if let Some(turn) = &turn {
+        let jobs = brokers.restores().await.doing("list the restores")?;
+        if turn.is_none() || !has_room(&jobs, &namespace) {
+            return Ok(None);
+        }
     }
     if !is_at_home || restore.spec.dry_run {
         let plan = brokers.put_restore(id, &asked, true).await;
         let plan = plan.doing("plan the restore")?;
         permit(&plan)?;
+        if is_tenant {
+            check_shown_topic(&plan)?;
+        }
         if let Some(cluster) = around.cluster.valid() {
             check_quotas(&asked, cluster, &namespace, brokers).await?;
         }
         if restore.spec.dry_run {
-            return Ok(plan);
+            return Ok(Some(plan));
         }
     }
     let job = brokers.put_restore(id, &asked, false).await;
     let job = job.doing("start the restore")?;
     let name = restore.name_any();
     tracing::info!(step = "Restore", namespace, name, id, "step taken");
-    Ok(job)
+    Ok(Some(job))
+}
+
+fn queued() -> Summary {
+    let message = format!(
+        "the restore waits for others of its namespace, of which at most {RUNNING_MAX} run at once"
+    );
+    Cause::new("RestoreBlocked", message).reconciling()
 }
 
 /// A job of the same request counts while its object exists. One that the cluster has inherited counts for good.

@@ -13,9 +13,11 @@ mod copier;
 mod copy;
 mod director;
 mod directory;
+mod inherited;
 mod jobs;
 mod order;
 mod participants;
+mod plans;
 mod publisher;
 mod report;
 mod settings;
@@ -87,6 +89,7 @@ struct Inner {
     store: OnceLock<Store>,
     /// A plan holds a whole image, so one is made at a time.
     planning: Mutex<()>,
+    plans: plans::Plans,
 }
 
 impl Restores {
@@ -114,6 +117,7 @@ impl Restores {
             waiting: parking_lot::Mutex::default(),
             store: OnceLock::new(),
             planning: Mutex::new(()),
+            plans: plans::Plans::default(),
         }))
     }
 

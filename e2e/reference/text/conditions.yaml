@@ -757,7 +757,7 @@ Restore:
         - The new name is taken, the point is outside the window, or the point lacks the object. The operator asks again every 30 seconds.
         - Free the name, or create another `Restore`.
       NotOwner:
-        - The resource is not in the cluster's namespace, and its namespace did not own the object at the point.
+        - The resource is not in the cluster's namespace, and its namespace did not own the object at the point. Or a tenant names a stream with `x-topic`.
         - Create it in the namespace that owned the object, or in that of the cluster.
       Failed:
         - The restore has ended without an object. The message has the cause.

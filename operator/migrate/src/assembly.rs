@@ -217,6 +217,7 @@ impl Assembly {
 fn resource(draft: &Draft, name: &str) -> Value {
     let (envelope, object) = (&draft.envelope, &draft.object);
     let (mut spec, name_field) = match object {
+        Object::Topic(_, topic) if envelope.is_untiered => (spec::topic::untiered(topic), "name"),
         Object::Topic(_, topic) => (spec::topic::of(topic), "name"),
         Object::Queue(at, queue) => (spec::queue::of(&at.vhost, queue), "name"),
         Object::Exchange(at, exchange) => (spec::exchange::of(&at.vhost, exchange), "name"),

@@ -30,6 +30,8 @@ pub(super) struct Envelope {
     pub(super) labels: BTreeMap<String, String>,
     pub(super) annotations: BTreeMap<String, String>,
     pub(super) deletion: Option<DeletionPolicy>,
+    /// The brokers do not tier the topic, whatever its configs say. The field `tiering` would be refused.
+    pub(super) is_untiered: bool,
 }
 
 /// A BrokerCluster.

@@ -172,7 +172,10 @@ impl Export<'_> {
                 replication_factor,
                 configs: configs.map(|(k, v)| (k.clone(), Some(v.clone()))).collect(),
             };
-            self.add(origin, Object::Topic(topic.name.clone(), spec), Vec::new());
+            let object = Object::Topic(topic.name.clone(), spec);
+            if let Some(draft) = self.add(origin, object, Vec::new()) {
+                draft.envelope.is_untiered = topic.tiered_bytes.is_none();
+            }
         }
     }
 
@@ -335,9 +338,9 @@ impl Export<'_> {
         }
     }
 
-    fn add(&mut self, origin: Origin, object: Object, bindings: Vec<Entry>) {
+    fn add(&mut self, origin: Origin, object: Object, bindings: Vec<Entry>) -> Option<&mut Draft> {
         if !self.options.wants(object.kind()) {
-            return;
+            return None;
         }
         let deletion = match &object {
             // A ConsumerGroup retains by default.
@@ -360,6 +363,7 @@ impl Export<'_> {
             object,
             bindings,
         });
+        self.drafts.last_mut()
     }
 }
 

@@ -83,6 +83,7 @@ pub(super) async fn run(
             None => platform_user_ids(client).await?,
         });
     }
+    store_guard::check_unrecorded(pass, view, &cluster, before.as_ref())?;
     if let Some(before) = &before {
         cluster.restart = cluster.restart.or_else(|| before.restart.clone());
         store_guard::step(pass, view, &mut cluster, before);

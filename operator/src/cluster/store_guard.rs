@@ -3,13 +3,14 @@
 //! The pod template keeps its keys and Secrets for such a store, and the other changes of the edit go on.
 
 use api::admin::TieringStatus;
-use crds::broker_cluster::{CONFIRM_STORE_CHANGE, RestorePhase};
+use crds::broker_cluster::{CONFIRM_STORE_CHANGE, RestorePhase, SELF_CONTAINED, TIERING_HEALTHY};
 use kube::ResourceExt;
 
+use super::build::config_map;
 use super::deployed::Deployed;
 use super::live_config::Properties;
 use super::pass::Pass;
-use super::store_config::Purpose;
+use super::store_config::{Purpose, has_store};
 use super::validated::Cluster;
 use super::view::View;
 use crate::plan::Refusal;
@@ -62,6 +63,71 @@ pub(super) fn step(pass: &mut Pass<'_>, view: &View, cluster: &mut Cluster, befo
             tell(pass, purpose, &need, &confirm);
         }
     }
+}
+
+/// Without the StatefulSet or its ConfigMap, [`step`] has no keys to keep.
+///
+/// # Errors
+/// The spec may leave a store that is in use.
+pub(super) fn check_unrecorded(
+    pass: &Pass<'_>,
+    view: &View,
+    cluster: &Cluster,
+    before: Option<&Deployed>,
+) -> Result<(), Refusal> {
+    let generation = pass.object.metadata.generation.unwrap_or_default();
+    let confirmed = pass.object.annotations().get(CONFIRM_STORE_CHANGE);
+    let has_file = before.and_then(|of| view.template_file(of)).is_some();
+    if has_file || confirmed == Some(&generation.to_string()) || view.lacks_backup {
+        return Ok(());
+    }
+    let maps = view.config_maps.iter();
+    let files: Vec<Properties> = maps.filter_map(config_map::properties).collect();
+    let seen = view.backup.as_ref();
+    for purpose in [Purpose::Own, Purpose::Restore] {
+        let (told, was_read) = match purpose {
+            Purpose::Own => (
+                seen.and_then(|of| of.store.as_deref()),
+                pass.condition(TIERING_HEALTHY).is_some(),
+            ),
+            Purpose::Restore if pass.status.restore.is_none() => continue,
+            Purpose::Restore => {
+                let condition = pass.condition(SELF_CONTAINED);
+                (None, condition.is_some_and(|of| of.status != "True"))
+            }
+        };
+        let is_needed = need(purpose, seen.map(|of| &of.tiering))
+            .is_some_and(|need| need != Need::Unknown || was_read);
+        if is_needed && may_leave(purpose, &files, told, &cluster.properties) {
+            return Err(Refusal {
+                field: purpose.field(),
+                reason: "StoreInUse",
+                message: format!(
+                    "the earlier store may have the only copy of tiered records, and its keys cannot be kept without the \
+                     StatefulSet and its ConfigMap: undo the change. If no partition needs that store, annotate the cluster \
+                     with {CONFIRM_STORE_CHANGE}={generation}"
+                ),
+            });
+        }
+    }
+    Ok(())
+}
+
+/// `files` are the configuration files that still exist. `told` is the store as a broker names it.
+fn may_leave(
+    purpose: Purpose,
+    files: &[Properties],
+    told: Option<&str>,
+    wanted: &Properties,
+) -> bool {
+    if files.iter().any(has_store) {
+        return files.iter().any(|file| leaves(purpose, file, wanted));
+    }
+    let Some(url) = wanted.get(&purpose.key("url")) else {
+        return true;
+    };
+    let running = told.and_then(|told| told.split(" at ").next());
+    running.is_some_and(|of| of.trim_end_matches('/') != url.trim_end_matches('/'))
 }
 
 /// Whether a store may have tiered records, while no broker serves and tells.

@@ -42,10 +42,11 @@ pub(crate) fn is_lost(recorded: &BackupStatus, known: Option<&NamedBackup>) -> b
     recorded.point.is_some() && known.is_none_or(is_other)
 }
 
-/// `timeline` is the cluster's present one.
+/// `timeline` is the cluster's present one. Without it, nothing shows that the point is still kept.
 pub(crate) fn lost(recorded: &BackupStatus, timeline: Option<&str>) -> Summary {
     let point = words(recorded);
-    if recorded.timeline.as_deref() != timeline {
+    let timelines = recorded.timeline.as_deref().zip(timeline);
+    if timelines.is_some_and(|(then, now)| then != now) {
         return earlier(&point);
     }
     let message = format!(
@@ -95,6 +96,19 @@ mod tests {
     use api::admin::BackupPoint;
 
     use super::*;
+
+    #[test]
+    fn a_lost_name_is_ready_only_if_the_cluster_has_another_timeline() {
+        let recorded = BackupStatus {
+            timeline: Some("a".to_owned()),
+            ..BackupStatus::default()
+        };
+        let is_ready = |timeline| matches!(lost(&recorded, timeline), Summary::Ready { .. });
+        assert_eq!(
+            [Some("b"), Some("a"), None].map(is_ready),
+            [true, false, false]
+        );
+    }
 
     #[test]
     fn a_backup_is_ready_once_it_has_a_point_and_stays_so_when_that_expires() {

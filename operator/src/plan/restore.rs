@@ -11,6 +11,9 @@ use crate::status::time;
 #[cfg(test)]
 mod tests;
 
+/// The running jobs of one namespace other than the cluster's. The brokers run 16 for all namespaces.
+pub(crate) const RUNNING_MAX: usize = 4;
+
 /// The API server admits only a spec with a topic or a queue. The brokers refuse the request for any other.
 #[must_use]
 pub fn request(spec: &RestoreSpec) -> admin::RestoreSpec {
@@ -50,6 +53,29 @@ pub(crate) fn check_owner(
              namespace that owned it, or in {home}"
         ),
     })
+}
+
+/// A stream with `x-topic` has the records of another topic. A plan does not name that topic, so a tenant's prefixes cannot be checked.
+pub(crate) fn check_shown_topic(plan: &RestoreJob) -> Result<(), Refusal> {
+    if plan.left_out.iter().all(|name| name != "x-topic") {
+        return Ok(());
+    }
+    Err(Refusal {
+        field: "queue",
+        reason: "NotOwner",
+        message: format!(
+            "the stream '{}' showed a topic at the point, and a tenant may restore those records only as that topic: \
+             name it in spec.topic",
+            plan.spec.name
+        ),
+    })
+}
+
+/// Whether `namespace` may start another job. A job counts for the namespace that owned its object.
+pub(crate) fn has_room(jobs: &[RestoreJob], namespace: &str) -> bool {
+    let running = jobs.iter().filter(|job| job.state == RestoreState::Running);
+    let owners = running.filter_map(|job| job.owner.as_ref());
+    owners.filter(|of| of.namespace == namespace).count() < RUNNING_MAX
 }
 
 /// The latest job that has carried out `request` under another id.

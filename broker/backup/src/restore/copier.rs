@@ -112,7 +112,9 @@ impl Copier<'_> {
             self.clear().await?;
             let layouts = self.layouts(image, &transfer, inherited).await?;
             check_room(restores, transfer.bytes(), 0).await?;
-            transfer.run(Box::new(layouts), tracked, &self.stop).await?;
+            transfer
+                .run(Box::new(layouts), &stores, tracked, &self.stop)
+                .await?;
             restores
                 .on_disk(move |path| directory::complete(path, id))
                 .await?;

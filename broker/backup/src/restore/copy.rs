@@ -12,10 +12,10 @@ use machine::metadata::restore::Source;
 use model::archive::LogKey;
 use tokio_util::sync::CancellationToken;
 
-use super::Restores;
 use super::report::Tracked;
 use super::tiered::Tiered;
 use super::trouble::Trouble;
+use super::{Restores, inherited};
 use crate::source::Layout;
 use crate::source::partitions::Inherited;
 
@@ -108,11 +108,12 @@ impl Transfer {
     pub(super) async fn run(
         &self,
         mut layout: Box<dyn Layout>,
+        stores: &Stores,
         tracked: &Tracked,
         stop: &CancellationToken,
     ) -> Result<(), Trouble> {
         let timeline = self.store.timeline(self.catalog.summary.timeline);
-        let mut chunks = timeline.replay(Arc::clone(&self.catalog), self.logs.clone());
+        let mut chunks = inherited::replay((&timeline, stores), self.catalog(), self.logs.clone());
         let (mut done, total) = (0, self.bytes());
         loop {
             let Some(next) = stop.run_until_cancelled(chunks.next()).await else {

@@ -57,6 +57,11 @@ fn work(job: &Job, (this, epoch): (BrokerId, i64)) -> Option<Uuid> {
     }
 }
 
+/// Another cluster may delete objects of a collided timeline, so no new topic may name slabs there.
+fn has_collided(image: &Image) -> bool {
+    image.archive.timeline.iter().any(|of| of.has_collided)
+}
+
 /// The next step of a job, for the controller in the life `own`.
 fn next_step(image: &Image, job: &Job, reports: &Reports, own: (BrokerId, i64)) -> Option<Step> {
     let is_alive = |filling: &Filling| {
@@ -75,8 +80,9 @@ fn next_step(image: &Image, job: &Job, reports: &Reports, own: (BrokerId, i64)) 
             let lives = report::all_done(reports, topic.id.0, brokers(topic))?;
             let are_active = lives.iter().all(|(id, _)| image.is_active(*id));
             let work = reports.values().filter_map(|of| of.work.get(&topic.id.0));
-            let stored = work.flat_map(|of| of.stored.iter().copied()).collect();
-            are_active.then_some(Step::Create { lives, stored })
+            let stored: Vec<Stored> = work.flat_map(|of| of.stored.iter().copied()).collect();
+            let is_safe = stored.is_empty() || !has_collided(image);
+            (are_active && is_safe).then_some(Step::Create { lives, stored })
         }
         State::Publishing { filling, .. } if !filling.as_ref().is_some_and(is_alive) => {
             image.is_active(own.0).then_some(Step::Fill {
@@ -255,7 +261,7 @@ impl Worker {
         drop(stored);
         let reserve = own.queue_config.disk_free_bytes_min;
         check_room(&self.restores, transfer.bytes(), reserve).await?;
-        transfer.run(layout, tracked, stop).await?;
+        transfer.run(layout, &self.stores, tracked, stop).await?;
         Ok((tiered, transfer.bytes()))
     }
 
@@ -273,11 +279,13 @@ impl Worker {
         let Some(first) = first else {
             return Ok(());
         };
-        while tiers::is_in_time(&metadata.image(), &first, metadata.now_ms()) {
+        while tiers::is_in_time(&metadata.image(), &first, metadata.now_ms())
+            && !has_collided(&metadata.image())
+        {
             sleep(DEADLINE_POLL_INTERVAL).await;
         }
         Err(Trouble::Passing(
-            "the topic was not created before the deadline of its copied slabs, or the timeline has changed; they are copied again".to_owned(),
+            "the topic was not created before the deadline of its copied slabs, or the timeline has changed or collided; they are copied again".to_owned(),
         ))
     }
 
@@ -337,7 +345,7 @@ impl Worker {
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use machine::metadata::image::Broker;
     use machine::metadata::owner::{Kind, Owned};
     use machine::metadata::restore::{Source, job::Order};
@@ -346,7 +354,7 @@ mod tests {
 
     use super::*;
 
-    fn job_on(broker: BrokerId) -> Job {
+    pub(in crate::restore) fn job_on(broker: BrokerId) -> Job {
         Job {
             order: Order {
                 object: Owned {

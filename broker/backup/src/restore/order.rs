@@ -13,7 +13,6 @@ use machine::metadata::restore::job::{self, Job, Order, State, Step};
 use machine::metadata::restore::plan::plan;
 use model::TopicId;
 use model::archive::LogKey;
-use tokio::time::timeout;
 use uuid::Uuid;
 
 use super::report::{self, Reports};
@@ -32,7 +31,10 @@ impl Restores {
         let reports = self
             .reports(jobs.values().any(|job| job.is_running()))
             .await;
-        let shown = jobs.iter().map(|(id, job)| view::job(id, job, &reports));
+        let controller = self.0.metadata.controller();
+        let shown = jobs
+            .iter()
+            .map(|(id, job)| view::job(id, job, &reports, controller));
         let mut shown: Vec<RestoreJob> = shown.collect();
         shown.sort_by_key(|job| job.started_ms);
         shown
@@ -42,7 +44,8 @@ impl Restores {
     /// No job has the id.
     pub async fn job(&self, id: &str) -> Result<RestoreJob, Refused> {
         let job = self.find(id)?;
-        Ok(view::job(id, &job, &self.reports(job.is_running()).await))
+        let reports = self.reports(job.is_running()).await;
+        Ok(view::job(id, &job, &reports, self.0.metadata.controller()))
     }
 
     /// Starts a job, unless the id has one. The flag says whether anything has changed.
@@ -66,10 +69,15 @@ impl Restores {
                 "the cluster has no object store; set millrace.object.store.url".into(),
             )
         })?;
-        let planned = timeout(PLAN_TIMEOUT, self.plan(store, order)).await;
-        let job = planned.map_err(|_| {
+        let (this, from, asked) = (self.clone(), store.clone(), order.clone());
+        let make = Box::pin(async move { this.plan(&from, asked).await });
+        let planned = self.0.plans.get(&order, make, (PLAN_TIMEOUT, is_dry_run));
+        let job = planned.await.ok_or_else(|| {
             let cause = store.last_failure().map(|failure| failure.to_string());
-            Refused::Unavailable(cause.unwrap_or_else(|| "the point was not read in time".into()))
+            let cause = cause.unwrap_or_else(|| "the store is slow".into());
+            Refused::Unavailable(format!(
+                "{cause}; the broker goes on reading the point, so repeat the request"
+            ))
         })??;
         if is_dry_run {
             job::check(&self.0.metadata.image(), id, &job)?;

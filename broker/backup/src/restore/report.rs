@@ -36,6 +36,8 @@ pub(super) struct Report {
     pub(super) problem: Option<String>,
     /// The store of keys that this broker ignores, because the cluster had data before them.
     pub(super) ignored: Option<String>,
+    /// The broker has no store, so it carries out no job.
+    pub(super) lacks_store: bool,
     /// By the id of an attempt, of a new topic, or of a filling.
     pub(super) work: BTreeMap<Uuid, Progress>,
 }
@@ -112,6 +114,7 @@ impl Reporter {
     fn report(&self) -> Report {
         let shared = self.0.lock();
         let mut report = shared.report.clone();
+        report.lacks_store = shared.store.is_none();
         let failure = shared.store.as_ref().and_then(Store::last_failure);
         if let Some(failure) = failure.filter(|failure| !failure.is_damage()) {
             let unfinished = report.work.values_mut().filter(|work| !work.is_done);

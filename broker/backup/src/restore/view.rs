@@ -160,7 +160,27 @@ fn problem_of(reports: &Reports, id: BrokerId, work: Uuid) -> Option<String> {
     Some(format!("broker {id}: {problem}"))
 }
 
-pub(super) fn job(id: &str, job: &Job, reports: &Reports) -> RestoreJob {
+/// A job needs a store on each broker that has work, and on the controller.
+fn storeless(job: &Job, reports: &Reports, controller: Option<BrokerId>) -> Option<String> {
+    let mut needed: Vec<BrokerId> = match &job.state {
+        State::LayingOut(topic) => jobs::brokers(topic).into_iter().collect(),
+        State::Publishing { filling, .. } => filling.iter().map(|of| of.by).collect(),
+        _ => return None,
+    };
+    needed.extend(controller);
+    let lacks_store = |id: &BrokerId| reports.get(id).is_some_and(|of| of.lacks_store);
+    let id = needed.into_iter().find(lacks_store)?;
+    Some(format!(
+        "broker {id} has no object store; give it the millrace.object.store keys of the other brokers, and restart it"
+    ))
+}
+
+pub(super) fn job(
+    id: &str,
+    job: &Job,
+    reports: &Reports,
+    controller: Option<BrokerId>,
+) -> RestoreJob {
     let mut shown = planned(id, job);
     (shown.started_ms, shown.ended_ms) = (Some(job.started_ms), job.ended_ms);
     shown.state = RestoreState::Running;
@@ -194,6 +214,7 @@ pub(super) fn job(id: &str, job: &Job, reports: &Reports) -> RestoreJob {
         }
         State::Cancelled => shown.state = RestoreState::Cancelled,
     }
+    shown.problem = storeless(job, reports, controller).or(shown.problem);
     shown
 }
 
@@ -229,5 +250,28 @@ pub(super) fn planned(id: &str, job: &Job) -> RestoreJob {
         messages: None,
         started_ms: None,
         ended_ms: None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::report::Report;
+    use super::*;
+
+    #[test]
+    fn a_job_names_a_worker_or_a_controller_without_a_store() {
+        let report = |lacks_store| Report {
+            lacks_store,
+            ..Report::default()
+        };
+        let reports = Reports::from([(BrokerId(0), report(false)), (BrokerId(1), report(true))]);
+        let problem = |worker, controller| {
+            let running = jobs::tests::job_on(BrokerId(worker));
+            job("r", &running, &reports, Some(BrokerId(controller))).problem
+        };
+        assert_eq!(problem(0, 0), None);
+        for problem in [problem(1, 0), problem(0, 1)] {
+            assert!(problem.unwrap().starts_with("broker 1 has no object store"));
+        }
     }
 }

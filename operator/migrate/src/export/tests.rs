@@ -304,3 +304,19 @@ fn a_topic_with_more_than_15_replicas_is_left_out() {
     let remarks = format!("{:?}", output.remarks);
     assert!(remarks.contains("'more'"), "{remarks}");
 }
+
+#[test]
+fn only_a_topic_that_the_brokers_tier_gets_the_field() {
+    let configs = json!({"remote.storage.enable": "true"});
+    let output = exported(&Snapshot {
+        topics: vec![
+            topic("a", json!({"configs": configs, "tiered_bytes": 0})),
+            topic("b", json!({"configs": configs})),
+        ],
+        ..Snapshot::default()
+    });
+    let specs = each(&output, "/spec");
+    let told = |at: usize| json!([specs[at]["tiering"], specs[at]["config"]]);
+    assert_eq!(told(0), json!([{}, null]));
+    assert_eq!(told(1), json!([null, {"remote.storage.enable": true}]));
+}

@@ -17,6 +17,15 @@ const CLEANUPS: [(&str, &str); 3] = [
 ];
 
 pub(crate) fn of(topic: &TopicSpec) -> Value {
+    fields(topic, true)
+}
+
+/// The configs of tiering stay in `config`.
+pub(crate) fn untiered(topic: &TopicSpec) -> Value {
+    fields(topic, false)
+}
+
+fn fields(topic: &TopicSpec, may_tier: bool) -> Value {
     let configs = topic.configs.iter();
     let configs = configs.filter_map(|(key, text)| Some((key.clone(), scalar(text.as_ref()?))));
     let mut config = Untyped(configs.collect());
@@ -30,7 +39,10 @@ pub(crate) fn of(topic: &TopicSpec) -> Value {
     };
     let zones = [REQUIRED_ZONES, AVOIDED_ZONES, LEADER_ZONES];
     let placement = all_or_none(&mut config, &zones, placement);
-    let tiering = tiering(&mut config, crds::tiering::CONFIGS);
+    let tiering = match may_tier {
+        true => tiering(&mut config, crds::tiering::CONFIGS),
+        false => None,
+    };
     let mut spec = mapping([
         ("partitions", json!(topic.partitions)),
         ("replicationFactor", json!(topic.replication_factor)),

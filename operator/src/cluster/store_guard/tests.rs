@@ -100,3 +100,17 @@ fn a_restore_that_may_open_keeps_its_source_and_can_still_be_corrected() {
         );
     }
 }
+
+#[test]
+fn without_the_template_other_files_or_a_broker_show_that_a_store_is_left() {
+    let properties = |store: Value| validated(json!({ "objectStore": store })).properties;
+    let [old, new] = ["s3://a/b", "s3://a/c"].map(|url| properties(json!({ "url": url })));
+    let (none, files) = (properties(Value::Null), std::slice::from_ref(&old));
+    let told = Some("s3://a/b at https://minio");
+    for (wanted, expected) in [(&old, false), (&new, true), (&none, true)] {
+        assert_eq!(may_leave(Purpose::Own, files, None, wanted), expected);
+        assert_eq!(may_leave(Purpose::Own, &[], told, wanted), expected);
+    }
+    assert!(may_leave(Purpose::Own, &[], None, &none));
+    assert!(!may_leave(Purpose::Own, &[], None, &old));
+}

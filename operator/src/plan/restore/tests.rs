@@ -71,3 +71,28 @@ fn a_running_job_changes_the_status_only_by_whole_percent() {
     let (_, failed) = report(&job("r", &of_topic("b"), "failed", 1));
     assert!(matches!(failed, Summary::Stalled { .. }));
 }
+
+#[test]
+fn a_tenant_restores_no_stream_that_showed_a_topic() {
+    let mut plan = job("r", &of_topic("b"), "planned", 1);
+    plan.left_out.push("x-max-age".to_owned());
+    assert_eq!(check_shown_topic(&plan), Ok(()));
+    plan.left_out.push("x-topic".to_owned());
+    assert_eq!(check_shown_topic(&plan).unwrap_err().field, "queue");
+}
+
+#[test]
+fn only_its_own_running_jobs_hold_a_namespace_back() {
+    let mut running = job("r", &of_topic("b"), "running", 1);
+    running.owner = Some(Owner {
+        installation: "i".to_owned(),
+        namespace: "shop".to_owned(),
+        name: "orders".to_owned(),
+        uid: "u".to_owned(),
+        created: true,
+    });
+    let mut jobs = vec![running; RUNNING_MAX];
+    assert!(!has_room(&jobs, "shop") && has_room(&jobs, "other"));
+    jobs[0].state = RestoreState::Done;
+    assert!(has_room(&jobs, "shop"));
+}
