@@ -9,8 +9,8 @@ mod nearby;
 mod oversized;
 mod replicated;
 mod stuck;
-mod tiering;
 mod tiered_reads;
+mod tiering;
 mod timed;
 mod transactions;
 

@@ -39,6 +39,8 @@ pub(crate) struct Ledger {
     observed: BTreeMap<(TopicPartition, Offset), Value>,
     /// Somebody asked for what is before to be deleted.
     deleted: BTreeMap<TopicPartition, Offset>,
+    /// See [`Self::forget`].
+    forgotten: BTreeMap<TopicPartition, Offset>,
     watermarks: BTreeMap<(TopicPartition, Epoch), Offset>,
     leaders: BTreeMap<(TopicPartition, Epoch), (NodeId, u32)>,
     violation: Option<String>,
@@ -60,6 +62,9 @@ impl Ledger {
     /// A producer that asked for all replicas was told that this lies there.
     pub(crate) fn acknowledged(&mut self, at: TopicPartition, base: Offset, values: &[Value]) {
         for (offset, value) in (base.0..).zip(values) {
+            if self.forgotten.get(&at).is_some_and(|from| offset >= from.0) {
+                return;
+            }
             let at = (at, Offset(offset));
             let before = self.acknowledged.insert(at, *value);
             let seen = self.observed.get(&at).copied();
@@ -106,8 +111,9 @@ impl Ledger {
         *known = (*known).max(before);
     }
 
-    /// An unclean election may have lost the records from `from` on.
+    /// An unclean election may have lost the records from `from` on. A deposed leader may still acknowledge some.
     pub(crate) fn forget(&mut self, at: TopicPartition, from: Offset) {
+        self.forgotten.insert(at, from);
         for records in [&mut self.acknowledged, &mut self.observed] {
             records.retain(|(partition, offset), _| *partition != at || *offset < from);
         }

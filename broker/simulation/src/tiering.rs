@@ -194,14 +194,14 @@ impl World {
         if self.state_of(partitions[0]).leader == Some(self.nodes[n].broker()) {
             self.count("empty disk elected");
         }
-        self.pass_until(self.now_us + OUTAGE_US / 10);
-        self.mend_all();
-        self.heal();
         for partition in partitions {
             let tier = self.quorum.image().archive.tier(partition);
             let stored = tier.map(|tier| tier.end()).unwrap_or_default();
             self.ledger.forget(partition, stored);
         }
+        self.pass_until(self.now_us + OUTAGE_US / 10);
+        self.mend_all();
+        self.heal();
         if self.ledger.violation().is_none() {
             self.compare();
         }

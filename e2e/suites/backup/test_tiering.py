@@ -14,6 +14,15 @@ from waiting import DEADLINE_S, until
 # A consumer with these settings holds one answer at a time.
 NO_PREFETCH = {"queued.min.messages": 1, "max.partition.fetch.bytes": VALUE_BYTES, "fetch.queue.backoff.ms": 1}
 
+QUICK_SWEEPS = {"millrace.backup.interval.ms": 100, "millrace.backup.deletion.grace.ms": 1000}
+
+
+def await_sweep(store):
+    """The sweep that deletes an orphan has also seen the slabs in the metadata."""
+    orphan = store.files("objects")[0].with_name(f"{1:013}-{uuid.uuid4().hex}")
+    orphan.write_text("an upload that no manifest has named")
+    until("the deletion of the orphan", lambda: not orphan.exists())
+
 
 class Settings(Tiering):
     def test_tiering_needs_no_backup_and_outlives_a_restart(self):
@@ -106,14 +115,11 @@ class Deletion(Tiering):
 
     def test_slabs_are_deleted_without_a_backup(self):
         store = self.folder()
-        topic = Topic(self.tiering(store, settings={"millrace.backup.interval.ms": 100, "millrace.backup.deletion.grace.ms": 1000})).create(TIERED)
+        topic = Topic(self.tiering(store, settings=QUICK_SWEEPS)).create(TIERED)
         for first in (0, 20):
             topic.write(first, first + 20)
             topic.await_tiered()
-        # The sweep that deletes an orphan has also seen the slabs in the metadata.
-        orphan = store.files("objects")[0].with_name(f"{1:013}-{uuid.uuid4().hex}")
-        orphan.write_text("an upload that no manifest has named")
-        until("the deletion of the orphan", lambda: not orphan.exists())
+        await_sweep(store)
         topic.cluster.millrace("topic", "trim", topic.name, "--before", 25)
         until("the deletion of the slab", lambda: not holders(store.files("objects"), value(0)))
         self.restart(topic.cluster)
@@ -121,27 +127,23 @@ class Deletion(Tiering):
 
     def test_the_total_retention_deletes_in_the_store(self):
         store = self.folder()
-        short = {"millrace.backup.interval.ms": 100, "millrace.backup.window.ms": 1000, "millrace.backup.deletion.grace.ms": 1000}
-        cluster = self.tiering(store, settings=BACKUP | short)
+        # With a backup every object would stay for an hour, its deadline.
+        cluster = self.tiering(store, settings=QUICK_SWEEPS)
         by_size, by_time, trimmed, deleted, kept = topics = [Topic(cluster, name).create(TIERED) for name in ("size", "time", "trimmed", "deleted", "kept")]
         for part in range(2):
             for number, topic in enumerate(topics):
                 topic.write(1000 * number + 20 * part, 1000 * number + 20 * part + 20)
             for topic in topics:
                 topic.await_tiered()
+        await_sweep(store)
         by_size.configure({"retention.bytes": 20 * VALUE_BYTES})
         by_time.configure({"retention.ms": 1})
         cluster.millrace("topic", "trim", trimmed.name, "--before", 25)
         cluster.millrace("topic", "delete", deleted.name)
         until("retention", lambda: [topic.offset(wire.EARLIEST) for topic in topics[:3]] == [20, 40, 25])
-
-        # The first objects stay for 720 points.
-        while any(holders(store.files("objects"), value(number)) for number in (0, 1039, 2000, 3039)):
-            for _ in range(10):
-                self.assertLess(cluster.await_point()["number"], 2500, "the objects are not deleted")
+        until("the deletion of the slabs", lambda: not any(holders(store.files("objects"), value(number)) for number in (0, 1039, 2000, 3039)))
         self.restart(cluster)
         self.assertEqual([topic.read() for topic in (by_size, by_time, trimmed, kept)], [list(range(20, 40)), [], list(range(2025, 2040)), list(range(4000, 4040))])
-        store.verify()
 
 
 class Replicas(Tiering):

@@ -136,6 +136,8 @@ pub(super) struct Cluster {
     pub(super) expected: BTreeMap<u64, Content>,
     /// New logs without a base are tiered.
     pub(super) has_tiers: bool,
+    /// Inherited slabs are copied to the present timeline.
+    pub(super) copies_inherited: bool,
     logs: BTreeMap<LogKey, Log>,
     next_log: u64,
     catalog: Option<Catalog>,
@@ -152,6 +154,7 @@ impl Cluster {
             published: BTreeMap::new(),
             expected: BTreeMap::new(),
             has_tiers: false,
+            copies_inherited: true,
             logs: BTreeMap::new(),
             next_log: 0,
             catalog: None,
@@ -312,6 +315,7 @@ impl Cluster {
                 let job = self.timeline.slabs(self.now_ms);
                 let is_inherited = |slab: &&mut Slab| slab.object.timeline != job.timeline();
                 let inherited = slabs.iter_mut().rfind(is_inherited);
+                let inherited = inherited.filter(|_| self.copies_inherited);
                 let is_copied = inherited.is_some();
                 if let Some(slab) = inherited {
                     *slab = copy(&self.timeline.store, slab, &job).await;

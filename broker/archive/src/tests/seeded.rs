@@ -117,10 +117,13 @@ async fn verify_says_that_inherited_slabs_are_in_another_store() {
         cluster.step_without_point().await;
     }
     let (old, paths) = (cluster.timeline.id(), faulty.paths().await);
+    cluster.copies_inherited = false;
     cluster.begin_timeline();
     while cluster.window.newest.is_none() {
         cluster.step(WINDOW_MS).await;
     }
+    let mut published = cluster.published.values();
+    assert!(published.any(|of| of.inherited > 0 || of.object.timeline == old));
     let overview = cluster.timeline.overview().await.unwrap().unwrap();
     let damage = async || cluster.timeline.verify(&overview).await.unwrap().damage;
     assert_eq!(damage().await, []);

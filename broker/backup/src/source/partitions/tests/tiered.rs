@@ -78,6 +78,11 @@ impl Rig {
     }
 
     async fn begin_timeline(&self, id: u128) -> Uuid {
+        self.submit(Command::FinalizeLevel {
+            level: machine::metadata::archive::LEVEL.0,
+            registrations: self.metadata.image().registrations(),
+        })
+        .await;
         let fresh = Uuid::from_u128(id);
         let (writer, store) = (fresh, self.store.identity().to_owned());
         let begin = Request::Begin {
