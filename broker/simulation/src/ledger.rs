@@ -194,6 +194,7 @@ impl Ledger {
                 continue;
             }
             let before = last.insert(producer, *value);
+            let follows_loss = self.forgotten.get(&at).is_some_and(|from| offset >= from);
             if before.is_some_and(|b| b == *value) {
                 self.broken(format!("[I3] {value:x} is there twice, at {at} {offset}"));
             } else if before.is_some_and(|b| b > *value) {
@@ -201,7 +202,7 @@ impl Ledger {
                     "[I6] {value:x} at {at} {offset} comes behind {:x}",
                     before.unwrap_or_default()
                 ));
-            } else if before.is_some_and(|b| b + 1 != *value) && !is_compacted {
+            } else if before.is_some_and(|b| b + 1 != *value) && !is_compacted && !follows_loss {
                 self.broken(format!(
                     "[I6] {value:x} at {at} {offset} leaves a gap behind {:x}",
                     before.unwrap_or_default()
