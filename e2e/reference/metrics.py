@@ -25,6 +25,7 @@ TITLES = {
     "Schema checks and ledgers": r"checks_|ledger_",
     "Security": r"access_|audit_|certificate_|logins_",
     "Share groups": r"share_",
+    "Tiered storage": r"tiering_",
     "Transactions": r"transactions_",
     "Topics and partitions": r"topic_|partitions_|unclean_",
     "Other metrics": r"",

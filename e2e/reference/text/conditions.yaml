@@ -768,3 +768,5 @@ Restore:
       Forgotten:
         - The restore had started, and the brokers no longer know it. It is not started again.
         - If the new object is missing, delete the resource and create it again.
+  # A static of this kind has the name of the BrokerCluster's constant.
+  other_words: [Starting]

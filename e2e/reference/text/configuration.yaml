@@ -131,6 +131,8 @@ descriptions:
   producer.id.expiration.ms: Time without a write after which a partition forgets an idempotent producer.
   quota.window.num: Number of sample windows of client quotas.
   quota.window.size.seconds: Length of a sample window of client quotas.
+  remote.log.manager.copy.max.bytes.per.second: Limits each broker's uploads of tiered records.
+  remote.log.manager.fetch.max.bytes.per.second: Limits each broker's reads of tiered records from the object store.
   replica.fetch.backoff.ms: Time between a follower's attempts to reach a leader.
   replica.fetch.max.bytes: Maximum bytes of one partition in a response to a follower.
   replica.fetch.response.max.bytes: Maximum bytes of a whole response to a follower.
