@@ -58,6 +58,8 @@ class Manifests(Case):
 
     def launch(self, name, documents):
         data, log, ready = (self.home / f"{name}{suffix}" for suffix in ("", ".log", ".ready"))
+        # A killed process leaves this file.
+        ready.unlink(missing_ok=True)
         words = ["local", "-f", self.write(documents), "--data", name, "--ready-file", ready, "--port-offset", free_offset(), "--no-registry"]
         with log.open("w") as output:
             process = subprocess.Popen([os.environ["MILLRACE"], *map(str, words)], cwd=self.home, env=environment(), stdout=output, stderr=output)

@@ -222,7 +222,7 @@ class Tiered(Case):
 
         def has_slabs():
             job = cluster.answer("restores/job")
-            return not job["problem"] and job["bytes_done"] > job["bytes_total"] // 4
+            return "has no object store" in (job["problem"] or "") and job["bytes_done"] > job["bytes_total"] // 4
 
         until("copied slabs", has_slabs)
         cluster.admin("POST", "backup/timeline")

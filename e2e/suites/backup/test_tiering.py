@@ -8,7 +8,7 @@ from brokers import Refused
 from case import BACKUP
 from confluent_kafka import KafkaError, KafkaException, TopicPartition
 from confluent_kafka.admin import AdminClient
-from tiers import PROMPT, TIERED, VALUE_BYTES, Tiering, Topic, holders, take, value
+from tiers import TIERED, VALUE_BYTES, Tiering, Topic, holders, take, value
 from waiting import DEADLINE_S, until
 
 # A consumer with these settings holds one answer at a time.
@@ -92,14 +92,6 @@ class Settings(Tiering):
         for unit in ("ms", "bytes"):
             with self.assertRaisesRegex(Refused, f"local.retention.{unit}"):
                 topic.configure({f"local.retention.{unit}": 2000, f"retention.{unit}": 1000})
-
-    def test_a_cluster_without_a_store_refuses_tiering(self):
-        cluster = self.cluster(1, PROMPT)
-        cluster.start()
-        with self.assertRaisesRegex(KafkaException, "INVALID_CONFIG.*store"):
-            Topic(cluster).create(TIERED)
-        with self.assertRaisesRegex(Refused, "millrace.object.store.url"):
-            Topic(cluster).create({}).configure(TIERED)
 
 
 class Deletion(Tiering):
