@@ -25,7 +25,7 @@ pub struct Tier {
     pub manifest: Option<ManifestRef>,
 }
 
-/// What a partition's leader asks for. A change by a former leader is skipped.
+/// A request of a partition's leader. A change by a former leader is skipped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Change {
     pub partition: TopicPartition,
