@@ -120,7 +120,7 @@ spec:
           status:
             default:
               observedGeneration: -1
-            description: What the operator last saw and did.
+            description: The state that the operator saw.
             properties:
               conditions:
                 items:
@@ -281,7 +281,7 @@ spec:
           status:
             default:
               observedGeneration: -1
-            description: What the operator last saw and did.
+            description: The state that the operator saw.
             properties:
               conditions:
                 items:
@@ -12700,7 +12700,7 @@ spec:
           status:
             default:
               observedGeneration: -1
-            description: What the operator last saw and did.
+            description: The state that the operator saw.
             properties:
               bytes:
                 description: The size of one replica. For a quorum queue it is the
@@ -12965,7 +12965,7 @@ spec:
           status:
             default:
               observedGeneration: -1
-            description: What the operator last saw and did.
+            description: The state that the operator saw.
             properties:
               bytes:
                 description: The size of one replica. For a quorum queue it is the

@@ -66,7 +66,7 @@ pub struct BackupSpec {
     pub deletion_policy: Option<DeletionPolicy>,
 }
 
-/// What the operator last saw and did.
+/// The state that the operator saw.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct BackupStatus {

@@ -119,7 +119,7 @@ pub struct QueueSource {
     pub vhost: String,
 }
 
-/// What the operator last saw and did.
+/// The state that the operator saw.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct RestoreStatus {

@@ -169,7 +169,7 @@ spec:
           status:
             default:
               observedGeneration: -1
-            description: What the operator last saw and did.
+            description: The state that the operator saw.
             properties:
               bytes:
                 description: The size of one replica. For a quorum queue it is the size of its shard.
@@ -434,7 +434,7 @@ spec:
           status:
             default:
               observedGeneration: -1
-            description: What the operator last saw and did.
+            description: The state that the operator saw.
             properties:
               bytes:
                 description: The size of one replica. For a quorum queue it is the size of its shard.

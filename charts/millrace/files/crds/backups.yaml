@@ -100,7 +100,7 @@ spec:
           status:
             default:
               observedGeneration: -1
-            description: What the operator last saw and did.
+            description: The state that the operator saw.
             properties:
               conditions:
                 items:
@@ -261,7 +261,7 @@ spec:
           status:
             default:
               observedGeneration: -1
-            description: What the operator last saw and did.
+            description: The state that the operator saw.
             properties:
               conditions:
                 items:
