@@ -78,37 +78,15 @@ fn blocks(stores: Stores, log: LogKey, slab: Slab, start: i64) -> Chunks {
 
 #[cfg(test)]
 mod tests {
-    use bytes::Bytes;
-    use model::archive::ObjectName;
-
+    use super::super::tiered;
     use super::*;
 
     /// Slabs have the offsets below 100, and pieces those from `from` to 119.
     fn head(timeline: Uuid, inherited: u32, from: i64) -> Head {
-        let object = ObjectName {
-            timeline,
-            deadline_ms: 0,
-            id: Uuid::nil(),
-        };
-        Head {
-            start: 5,
-            end: 120,
-            epoch: 0,
-            state: Bytes::new(),
-            has_base: false,
-            manifest: Some(ManifestRef {
-                object,
-                start: 0,
-                end: 100,
-                epoch: 0,
-                bytes: 1_000,
-                inherited,
-            }),
-            from,
-            since: None,
-            bytes: 400,
-            wanted: None,
-        }
+        let mut head = tiered::tests::head(5, &[]);
+        let manifest = head.manifest.as_mut().unwrap();
+        (manifest.object.timeline, manifest.inherited) = (timeline, inherited);
+        Head { from, ..head }
     }
 
     #[test]

@@ -57,11 +57,6 @@ fn work(job: &Job, (this, epoch): (BrokerId, i64)) -> Option<Uuid> {
     }
 }
 
-/// Another cluster may delete objects of a collided timeline, so no new topic may name slabs there.
-fn has_collided(image: &Image) -> bool {
-    image.archive.timeline.iter().any(|of| of.has_collided)
-}
-
 /// The next step of a job, for the controller in the life `own`.
 fn next_step(image: &Image, job: &Job, reports: &Reports, own: (BrokerId, i64)) -> Option<Step> {
     let is_alive = |filling: &Filling| {
@@ -81,7 +76,8 @@ fn next_step(image: &Image, job: &Job, reports: &Reports, own: (BrokerId, i64)) 
             let are_active = lives.iter().all(|(id, _)| image.is_active(*id));
             let work = reports.values().filter_map(|of| of.work.get(&topic.id.0));
             let stored: Vec<Stored> = work.flat_map(|of| of.stored.iter().copied()).collect();
-            let is_safe = stored.is_empty() || !has_collided(image);
+            let timeline = tiers::destination(image);
+            let is_safe = (stored.iter()).all(|of| timeline == Ok(of.manifest.object.timeline));
             (are_active && is_safe).then_some(Step::Create { lives, stored })
         }
         State::Publishing { filling, .. } if !filling.as_ref().is_some_and(is_alive) => {
@@ -279,14 +275,10 @@ impl Worker {
         let Some(first) = first else {
             return Ok(());
         };
-        while tiers::is_in_time(&metadata.image(), &first, metadata.now_ms())
-            && !has_collided(&metadata.image())
-        {
+        loop {
+            tiers::check(&metadata.image(), &first, metadata.now_ms())?;
             sleep(DEADLINE_POLL_INTERVAL).await;
         }
-        Err(Trouble::Passing(
-            "the topic was not created before the deadline of its copied slabs, or the timeline has changed or collided; they are copied again".to_owned(),
-        ))
     }
 
     /// Copies the slabs of the partitions whose first replica is on this broker.
@@ -306,14 +298,8 @@ impl Worker {
         if own.is_empty() {
             return Ok(Vec::new());
         }
-        let timeline = metadata.image().archive.timeline.clone();
-        let timeline = timeline.filter(|of| !of.has_collided).ok_or_else(|| {
-            Trouble::Passing(
-                "the cluster has no timeline to copy slabs to; see `millrace backup status`"
-                    .to_owned(),
-            )
-        })?;
-        let to = self.store.timeline(timeline.id).slabs(metadata.now_ms());
+        let timeline = tiers::destination(&metadata.image())?;
+        let to = self.store.timeline(timeline).slabs(metadata.now_ms());
         // The topic is created when the slowest broker is done, so every object gets the time for the whole job.
         to.allow_for(job.bytes);
         let from = &self.stores;
@@ -346,12 +332,15 @@ impl Worker {
 
 #[cfg(test)]
 pub(super) mod tests {
+    use machine::metadata::archive::Timeline;
     use machine::metadata::image::Broker;
     use machine::metadata::owner::{Kind, Owned};
     use machine::metadata::restore::{Source, job::Order};
-    use model::archive::PointRef;
-    use model::{Epoch, TopicId};
+    use model::archive::{PointRef, Window};
+    use model::{Epoch, Offset, TopicId};
 
+    use super::super::report::{Progress, Report};
+    use super::super::tiered;
     use super::*;
 
     pub(in crate::restore) fn job_on(broker: BrokerId) -> Job {
@@ -401,17 +390,65 @@ pub(super) mod tests {
         let (mut image, id) = (Image::genesis(), BrokerId(3));
         let step = |image: &Image| next_step(image, &job_on(id), &Reports::new(), (BrokerId(0), 1));
         assert!(matches!(step(&image), Some(Step::Fail { reason }) if reason.contains("broker 3")));
-        let down = Broker {
+        image.brokers.insert(id, broker(id, true));
+        assert_eq!(step(&image), None);
+    }
+
+    fn broker(id: BrokerId, fenced: bool) -> Arc<Broker> {
+        Arc::new(Broker {
             id,
             epoch: 1,
             incarnation: Uuid::nil(),
             rack: None,
             endpoints: Vec::new(),
-            fenced: true,
+            fenced,
             in_controlled_shutdown: false,
             levels: machine::metadata::feature::Levels::BUILD,
+        })
+    }
+
+    #[test]
+    fn copied_slabs_are_proposed_only_in_their_timeline_and_before_a_collision() {
+        let (mut image, id) = (Image::genesis(), BrokerId(3));
+        image.brokers.insert(id, broker(id, false));
+        let topic = TopicId(Uuid::from_u128(2));
+        let manifest = tiered::tests::head(0, &[]).manifest.unwrap();
+        let stored = Stored {
+            partition: TopicPartition {
+                topic,
+                partition: 0,
+            },
+            start: Offset(0),
+            manifest,
         };
-        image.brokers.insert(id, Arc::new(down));
-        assert_eq!(step(&image), None);
+        let progress = Progress {
+            stored: vec![stored],
+            is_done: true,
+            ..Progress::default()
+        };
+        let report = Report {
+            work: [(topic.0, progress)].into(),
+            ..Report::default()
+        };
+        let reports = Reports::from([(id, report)]);
+        let (own, other) = (manifest.object.timeline, Uuid::from_u128(9));
+        for (timeline, has_collided, expected) in [
+            (own, false, true),
+            (own, true, false),
+            (other, false, false),
+        ] {
+            image.archive.timeline = Some(Arc::new(Timeline {
+                id: timeline,
+                store: String::new(),
+                began_ms: 0,
+                recoveries: 0,
+                writers: Vec::new(),
+                recorded: None,
+                window: Window::default(),
+                has_collided,
+            }));
+            let step = next_step(&image, &job_on(id), &reports, (id, 1));
+            assert_eq!(matches!(step, Some(Step::Create { .. })), expected);
+        }
     }
 }

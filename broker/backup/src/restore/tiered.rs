@@ -142,7 +142,7 @@ pub(super) fn extra(slab: &Slab, bytes: bytes::Bytes) -> Result<Extra, Trouble> 
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use bytes::Bytes;
     use model::archive::ObjectName;
     use uuid::Uuid;
@@ -150,7 +150,7 @@ mod tests {
     use super::*;
 
     /// Slabs have the offsets below 100, and pieces those from 80 to 119. Each record has 10 bytes.
-    fn head(start: i64, state: &[u8]) -> Head {
+    pub(in crate::restore) fn head(start: i64, state: &[u8]) -> Head {
         let object = ObjectName {
             timeline: Uuid::nil(),
             deadline_ms: 0,
@@ -169,6 +169,7 @@ mod tests {
                 epoch: 0,
                 bytes: 1_000,
                 inherited: 0,
+                waits_from: None,
             }),
             from: 80,
             since: None,

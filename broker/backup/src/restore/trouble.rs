@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use broker_metadata as metadata;
 use machine::metadata::command::{Command, Refusal, Reply};
+use machine::metadata::restore::tiers::Obstacle;
 
 use super::Restores;
 
@@ -62,6 +63,12 @@ impl From<io::Error> for Trouble {
 impl From<Refused> for Trouble {
     fn from(refused: Refused) -> Self {
         Self::Passing(refused.to_string())
+    }
+}
+
+impl From<Obstacle> for Trouble {
+    fn from(obstacle: Obstacle) -> Self {
+        Self::Passing(obstacle.to_string())
     }
 }
 

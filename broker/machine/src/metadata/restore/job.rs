@@ -285,9 +285,9 @@ fn advance(image: &mut Image, job: &Job, step: Step, now_ms: i64) -> Result<Stat
             if !replicas.all(|id| image.is_active(*id) && is_among(image, *id, &lives)) {
                 return Err(Refusal::StaleBrokerEpoch);
             }
-            let is_in_time = |of: &Stored| tiers::is_in_time(image, &of.manifest, now_ms);
-            if !stored.iter().all(is_in_time) {
-                return Err(Refusal::InUse("the slabs must be copied again".to_owned()));
+            for of in &stored {
+                tiers::check(image, &of.manifest, now_ms)
+                    .map_err(|obstacle| Refusal::InUse(obstacle.to_string()))?;
             }
             let created = create_topic(image, job, topic).map(|()| tiers::adopt(image, stored));
             Ok(created.map_or_else(failed, |()| State::Done { messages: None }))

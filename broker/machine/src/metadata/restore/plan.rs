@@ -135,8 +135,7 @@ fn of_topic(
         ));
     };
     let keeps_rules = rules.check(live, factor).is_ok();
-    let mut timeline = live.archive.timeline.iter();
-    let is_tiered = tiers::is_tiered(parent, topic.id) && timeline.any(|of| !of.has_collided);
+    let is_tiered = tiers::is_tiered(parent, topic.id) && tiers::destination(live).is_ok();
     let (mut configs, mut left_out) = (Vec::new(), Vec::new());
     for (key, value) in parent.configs_of(&ConfigResource::Topic(Arc::clone(&topic.name))) {
         let is_retention = RETENTION_KEYS.contains(&key.as_str());

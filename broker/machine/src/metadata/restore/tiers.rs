@@ -6,6 +6,7 @@ use imbl::OrdMap;
 use model::archive::{LogKey, ManifestRef};
 use model::{Offset, TopicId, TopicPartition};
 use serde::{Deserialize, Serialize};
+use uuid::Uuid;
 
 use super::super::image::{ConfigResource, Image, Queue};
 use super::super::policy::Policy;
@@ -100,8 +101,47 @@ pub(super) fn is_tiered(image: &Image, topic: TopicId) -> bool {
     tiers.next().is_some()
 }
 
-/// Whether the metadata may still name a manifest that a job has written. Its slabs have the same deadline.
-pub fn is_in_time(image: &Image, manifest: &ManifestRef, now_ms: i64) -> bool {
-    let mut timeline = image.archive.timeline.iter();
-    now_ms < manifest.object.deadline_ms && timeline.any(|of| of.id == manifest.object.timeline)
+/// The reason why a new topic may not name the slabs that a job copies.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Obstacle {
+    #[error(
+        "the cluster has no timeline to copy slabs to; see `millrace backup status`, or cancel the restore and start \
+         another, which makes an untiered topic"
+    )]
+    NoTimeline,
+    #[error(
+        "a copy of this cluster writes to the same timeline, and may delete the slabs; run `millrace backup new-timeline`, \
+         or cancel the restore and start another, which makes an untiered topic"
+    )]
+    Collided,
+    #[error("the cluster has begun another timeline, so the slabs are copied again")]
+    OtherTimeline,
+    #[error("the topic was not created before the deadline of its slabs, so they are copied again")]
+    Late,
+}
+
+/// The timeline to which a job copies slabs.
+///
+/// # Errors
+/// The cluster has no timeline of its own.
+pub fn destination(image: &Image) -> Result<Uuid, Obstacle> {
+    match &image.archive.timeline {
+        None => Err(Obstacle::NoTimeline),
+        Some(timeline) if timeline.has_collided => Err(Obstacle::Collided),
+        Some(timeline) => Ok(timeline.id),
+    }
+}
+
+/// Checks a manifest that a job has written. Its slabs have the same timeline and deadline.
+///
+/// # Errors
+/// The metadata may not name the manifest.
+pub fn check(image: &Image, manifest: &ManifestRef, now_ms: i64) -> Result<(), Obstacle> {
+    if destination(image)? != manifest.object.timeline {
+        return Err(Obstacle::OtherTimeline);
+    }
+    if now_ms >= manifest.object.deadline_ms {
+        return Err(Obstacle::Late);
+    }
+    Ok(())
 }

@@ -1,12 +1,13 @@
 use model::archive::{ManifestRef, ObjectName, PointRef};
 
 use super::*;
+use crate::metadata::archive;
 use crate::metadata::image::{ConfigResource, Queue, QueueKind};
 use crate::metadata::owner::{Kind, Owned, Owner};
 use crate::metadata::policy::{ApplyTo, Author, Policy};
 use crate::metadata::restore::cluster::{self, Attempt, Phase, Request};
 use crate::metadata::restore::job::{Job, Order, State, Step};
-use crate::metadata::restore::tiers::Stored;
+use crate::metadata::restore::tiers::{Obstacle, Stored};
 use crate::metadata::restore::{Source, keep_places, plan, transplant};
 use crate::policy::Matcher;
 use crate::value::{Table, Value};
@@ -427,13 +428,16 @@ fn an_absent_broker_keeps_a_place_only_where_a_partition_would_lack_a_replica() 
 }
 
 #[test]
-fn a_tiered_topic_is_created_only_with_slabs_of_this_timeline_that_are_in_time() {
+fn a_tiered_topic_is_created_only_with_slabs_of_its_own_timeline_that_are_in_time() {
     let (mut live, timeline) = (parent(), Uuid::from_u128(8));
-    live.done(Command::Archive(crate::metadata::archive::Request::Begin {
-        writer: Uuid::nil(),
-        store: "s3://a".to_owned(),
-        fresh: timeline,
-    }));
+    let begin_timeline = |fresh| {
+        Command::Archive(archive::Request::Begin {
+            writer: Uuid::nil(),
+            store: "s3://a".to_owned(),
+            fresh,
+        })
+    };
+    live.done(begin_timeline(timeline));
     start(&mut live, "j", Kind::Topic, "orders", "old");
     let partition = model::TopicPartition {
         topic: NEW_TOPIC,
@@ -452,6 +456,7 @@ fn a_tiered_topic_is_created_only_with_slabs_of_this_timeline_that_are_in_time()
             epoch: 0,
             bytes: 1,
             inherited: 0,
+            waits_from: None,
         };
         let stored = Stored {
             partition,
@@ -460,9 +465,23 @@ fn a_tiered_topic_is_created_only_with_slabs_of_this_timeline_that_are_in_time()
         };
         create(lives.clone(), vec![stored])
     };
-    live.refused(with(timeline, i64::MIN));
-    live.refused(with(Uuid::nil(), i64::MAX));
-    live.done(with(timeline, i64::MAX));
+    let refusal = |obstacle: Obstacle| Refusal::InUse(obstacle.to_string());
+    let late = live.refused(with(timeline, i64::MIN));
+    assert_eq!(late, refusal(Obstacle::Late));
+    let next = Uuid::from_u128(9);
+    let collide = Command::Archive(archive::Request::Collide { timeline });
+    let abandon = Command::Archive(archive::Request::Abandon { timeline });
+    for (event, obstacle) in [
+        (collide, Obstacle::Collided),
+        (abandon, Obstacle::NoTimeline),
+        (begin_timeline(next), Obstacle::OtherTimeline),
+    ] {
+        live.done(event);
+        assert_eq!(live.refused(with(timeline, i64::MAX)), refusal(obstacle));
+        assert!(live.image.restore.jobs["j"].is_running());
+        assert!(!live.image.topic_names.contains_key("old"));
+    }
+    live.done(with(next, i64::MAX));
     let tier = live.image.archive.tier(partition).unwrap();
     assert_eq!((tier.start.0, tier.end().0), (3, 9));
 }
