@@ -66,6 +66,7 @@ mod stop;
 mod storage;
 pub(crate) mod store_config;
 mod store_guard;
+mod store_record;
 mod tiering;
 mod trouble;
 mod unconfined;
@@ -224,6 +225,8 @@ impl Brokers {
         pass.attempt(recovered);
         let marked = retained::step(pass, &view, set).await;
         pass.attempt(marked);
+        let recorded = Box::pin(store_record::step(pass, &view, &deployed)).await;
+        pass.attempt(recorded);
         if let Some(cluster) = cluster {
             let configured = live_config::step(pass, &view, &cluster.properties).await;
             pass.attempt(configured);

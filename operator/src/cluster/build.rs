@@ -31,6 +31,8 @@ pub(super) const TARGET: &str = "millrace.dev/target";
 pub(super) const CLUSTER_ID: &str = "millrace.dev/cluster-id";
 /// On the same: voters of the metadata group that the cluster was made with.
 pub(super) const VOTERS: &str = "millrace.dev/voters";
+/// On the volumes' claims: the URLs and endpoints of the object stores that have tiered records, as JSON.
+pub(super) const STORES_IN_USE: &str = "millrace.dev/stores-in-use";
 /// On the StatefulSet: the most brokers that a configuration has named as voters.
 pub(super) const CANDIDATES: &str = "millrace.dev/voter-candidates";
 /// On the StatefulSet: earlier targets whose pods need no restart, separated by spaces.

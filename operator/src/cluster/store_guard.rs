@@ -11,6 +11,7 @@ use super::deployed::Deployed;
 use super::live_config::Properties;
 use super::pass::Pass;
 use super::store_config::{Purpose, has_store};
+use super::store_record;
 use super::validated::Cluster;
 use super::view::View;
 use crate::plan::Refusal;
@@ -84,7 +85,12 @@ pub(super) fn check_unrecorded(
     let maps = view.config_maps.iter();
     let files: Vec<Properties> = maps.filter_map(config_map::properties).collect();
     let seen = view.backup.as_ref();
+    let tiering = seen.map(|of| &of.tiering);
+    let records = store_record::read(&view.claims);
     for purpose in [Purpose::Own, Purpose::Restore] {
+        if let Some(store) = left_store(purpose, &records, tiering, &cluster.properties) {
+            return Err(unkept(purpose, &format!("the store {store}"), generation));
+        }
         let (told, was_read) = match purpose {
             Purpose::Own => (
                 seen.and_then(|of| of.store.as_deref()),
@@ -96,21 +102,39 @@ pub(super) fn check_unrecorded(
                 (None, condition.is_some_and(|of| of.status != "True"))
             }
         };
-        let is_needed = need(purpose, seen.map(|of| &of.tiering))
-            .is_some_and(|need| need != Need::Unknown || was_read);
+        let is_needed =
+            need(purpose, tiering).is_some_and(|need| need != Need::Unknown || was_read);
         if is_needed && may_leave(purpose, &files, told, &cluster.properties) {
-            return Err(Refusal {
-                field: purpose.field(),
-                reason: "StoreInUse",
-                message: format!(
-                    "the earlier store may have the only copy of tiered records, and its keys cannot be kept without the \
-                     StatefulSet and its ConfigMap: undo the change. If no partition needs that store, annotate the cluster \
-                     with {CONFIRM_STORE_CHANGE}={generation}"
-                ),
-            });
+            return Err(unkept(purpose, "the earlier store", generation));
         }
     }
     Ok(())
+}
+
+fn unkept(purpose: Purpose, store: &str, generation: i64) -> Refusal {
+    Refusal {
+        field: purpose.field(),
+        reason: "StoreInUse",
+        message: format!(
+            "{store} may have the only copy of tiered records, and its keys cannot be kept without the \
+             StatefulSet and its ConfigMap: undo the change. If no partition needs that store, annotate the cluster \
+             with {CONFIRM_STORE_CHANGE}={generation}"
+        ),
+    }
+}
+
+/// The store that the claims' `records` name and `wanted` leaves, unless a broker tells that no partition reads it.
+fn left_store(
+    purpose: Purpose,
+    records: &[Properties],
+    tiering: Option<&TieringStatus>,
+    wanted: &Properties,
+) -> Option<String> {
+    need(purpose, tiering)?;
+    let record = records.iter().find(|of| leaves(purpose, of, wanted))?;
+    let url = record.get(&purpose.key("url"))?;
+    let endpoint = record.get(&purpose.key("endpoint"));
+    Some(endpoint.map_or_else(|| url.clone(), |endpoint| format!("{url} at {endpoint}")))
 }
 
 /// `files` are the configuration files that still exist. `told` is the store as a broker names it.

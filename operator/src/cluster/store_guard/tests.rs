@@ -1,7 +1,8 @@
+use k8s_openapi::api::core::v1::PersistentVolumeClaim;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::cluster::build::statefulset;
+use crate::cluster::build::{STORES_IN_USE, statefulset};
 use crate::cluster::validated::tests::validated;
 
 fn both() -> Value {
@@ -113,4 +114,51 @@ fn without_the_template_other_files_or_a_broker_show_that_a_store_is_left() {
     }
     assert!(may_leave(Purpose::Own, &[], None, &none));
     assert!(!may_leave(Purpose::Own, &[], None, &old));
+}
+
+/// The records on a claim of a cluster with `both` stores.
+fn recorded(partitions: u64, inherited_partitions: u64, deleted: Option<&str>) -> Vec<Properties> {
+    let seen = TieringStatus {
+        partitions,
+        inherited_partitions,
+        ..TieringStatus::default()
+    };
+    let text = store_record::annotation(&validated(both()).properties, &seen);
+    let annotations = text.map(|text| json!({ STORES_IN_USE: text }));
+    let claim = json!({ "metadata": { "annotations": annotations, "deletionTimestamp": deleted } });
+    let claim: PersistentVolumeClaim = serde_json::from_value(claim).unwrap();
+    store_record::read(&[claim])
+}
+
+#[test]
+fn the_claims_alone_show_that_a_store_is_left() {
+    let records = recorded(3, 0, None);
+    for (store, expected) in [
+        (json!({ "url": "s3://new/", "secretName": "rotated" }), None),
+        (json!({ "url": "s3://other" }), Some("s3://new")),
+        (
+            json!({ "url": "s3://new", "endpoint": "https://minio" }),
+            Some("s3://new"),
+        ),
+        (Value::Null, Some("s3://new")),
+    ] {
+        let wanted = validated(json!({ "objectStore": store })).properties;
+        let left = left_store(Purpose::Own, &records, None, &wanted);
+        assert_eq!(left.as_deref(), expected, "{wanted:?}");
+    }
+}
+
+#[test]
+fn the_claims_hold_only_a_store_that_partitions_read() {
+    let none = Properties::new();
+    let source = |records: &[Properties]| left_store(Purpose::Restore, records, None, &none);
+    assert_eq!(source(&recorded(3, 1, None)).as_deref(), Some("s3://old"));
+    assert_eq!(source(&recorded(3, 0, None)), None);
+    assert!(recorded(0, 0, None).is_empty());
+    assert!(recorded(3, 1, Some("2026-01-01T00:00:00Z")).is_empty());
+    let (records, untiered) = (recorded(3, 0, None), TieringStatus::default());
+    assert_eq!(
+        left_store(Purpose::Own, &records, Some(&untiered), &none),
+        None
+    );
 }
