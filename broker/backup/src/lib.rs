@@ -127,8 +127,9 @@ impl Backups {
             groups.keep_entries(0);
         }
         let tiers = Tiers::new(roster.clone(), stores.clone());
+        let (remote, replicas) = (Arc::clone(roster.remote()), roster.clone());
         let sources = move || Sources::new(&groups, &roster, &queues, &stores);
-        let participant = Participant::start(&backups, store.clone(), Box::new(sources));
+        let participant = Participant::start(&backups, store.clone(), remote, Box::new(sources));
         let controller = Controller {
             backups: backups.clone(),
             store,
@@ -136,7 +137,7 @@ impl Backups {
         };
         metrics::register(telemetry, backups.clone(), &participant);
         let work = async move {
-            let both = async { tokio::join!(participant.run(tiers), controller.run()) };
+            let both = async { tokio::join!(participant.run(tiers, replicas), controller.run()) };
             stop.run_until_cancelled(both).await;
             participant.stop();
         };

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use archive::Store;
+use broker_partition::tier::Remote;
 use broker_runtime::telemetry::Telemetry;
 use parking_lot::Mutex;
 use prometheus_client::collector::Collector;
@@ -23,6 +24,7 @@ pub(crate) fn register(telemetry: &Telemetry, backups: Backups, participant: &Pa
         backups,
         counts: participant.counts(),
         backlog: participant.backlog(),
+        remote: participant.remote(),
     };
     telemetry.register_named(|registry| registry.register_collector(Box::new(figures)));
 }
@@ -31,6 +33,7 @@ struct Figures {
     backups: Backups,
     counts: Arc<Counts>,
     backlog: Arc<Mutex<Backlog>>,
+    remote: Arc<Remote>,
 }
 
 /// A name, a help text and a value.
@@ -139,11 +142,18 @@ impl Figures {
         let flag = |is_set: bool| f64::from(u8::from(is_set));
         let (metadata, seen) = (&self.backups.metadata, self.backups.observed.get(store));
         let (image, identity) = (metadata.image(), Some(store.identity()));
-        let mut gauges = vec![(
-            "millrace_object_store_failing",
-            "1 while this broker's latest request to the object store has failed",
-            flag(store.last_failure().is_some()),
-        )];
+        let mut gauges = vec![
+            (
+                "millrace_tiering_unreadable",
+                "1 while tiered records that this broker was asked for are missing or damaged",
+                flag(self.remote.damage(&image).is_some()),
+            ),
+            (
+                "millrace_object_store_failing",
+                "1 while this broker's latest request to the object store has failed",
+                flag(store.last_failure().is_some()),
+            ),
+        ];
         let schedule = self.backups.settings.schedule.as_ref();
         if schedule.is_some() || status::has_tiered(&image) {
             let timeline = status::timeline_in(&image, identity);

@@ -5,10 +5,13 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use archive::{Store, Timeline};
+use broker_partition::Roster;
+use broker_partition::tier::Remote;
 use broker_peer::Encode;
 use bytes::Bytes;
 use futures::future::join_all;
 use machine::metadata::image::Image;
+use model::{Offset, TopicPartition};
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
@@ -24,6 +27,8 @@ use crate::source::{self, Sources, Task};
 /// An attempt ends when the controller has not asked about it for this long.
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(300);
 const UPKEEP_INTERVAL: Duration = Duration::from_secs(5);
+/// Tiered records that could not be read are tried again this often.
+const RECHECK_INTERVAL: Duration = Duration::from_secs(5);
 /// The longest wait of the writers that a controller can ask for.
 const HOLD_MAX: Duration = Duration::from_secs(1);
 /// A tiered partition that waits this long for a slab is a problem, also without a failure.
@@ -34,6 +39,7 @@ type NewSources = Box<dyn Fn() -> Sources + Send + Sync>;
 pub(crate) struct Participant {
     backups: Backups,
     store: Store,
+    remote: Arc<Remote>,
     consolidator: Consolidator,
     state: Mutex<State>,
     counts: Arc<Counts>,
@@ -93,11 +99,17 @@ impl State {
 }
 
 impl Participant {
-    pub(crate) fn start(backups: &Backups, store: Store, new_sources: NewSources) -> Arc<Self> {
+    pub(crate) fn start(
+        backups: &Backups,
+        store: Store,
+        remote: Arc<Remote>,
+        new_sources: NewSources,
+    ) -> Arc<Self> {
         let participant = Arc::new(Self {
             backups: backups.clone(),
             consolidator: Consolidator::new(backups.metadata.clone(), store.clone()),
             store,
+            remote,
             state: Mutex::new(State {
                 new_sources: Some(new_sources),
                 sources: None,
@@ -122,7 +134,11 @@ impl Participant {
         Arc::clone(self.consolidator.backlog())
     }
 
-    pub(crate) async fn run(&self, tiers: Tiers) {
+    pub(crate) fn remote(&self) -> Arc<Remote> {
+        Arc::clone(&self.remote)
+    }
+
+    pub(crate) async fn run(&self, tiers: Tiers, roster: Roster) {
         let upkeep = async {
             loop {
                 self.review(&self.backups.metadata.image());
@@ -132,6 +148,19 @@ impl Participant {
         tokio::select! {
             () = upkeep => {}
             () = Box::pin(self.consolidator.run(tiers)) => {}
+            () = Box::pin(self.recheck_damage(roster)) => {}
+        }
+    }
+
+    /// Ends the report of damage that is mended, also if no reader comes back.
+    async fn recheck_damage(&self, roster: Roster) {
+        let tier_of = |of: TopicPartition| self.backups.metadata.image().archive.tier(of);
+        let is_below_local = |of: TopicPartition, offset: Offset| {
+            roster.get(of).is_some_and(|log| log.is_below_local(offset))
+        };
+        loop {
+            sleep(RECHECK_INTERVAL).await;
+            self.remote.recheck(tier_of, is_below_local).await;
         }
     }
 
@@ -183,8 +212,13 @@ impl Participant {
         })
     }
 
-    /// A job fails only after minutes of retries, so a request that is being retried counts too.
     fn tiering_problem(&self) -> Option<String> {
+        let damage = || self.remote.damage(&self.backups.metadata.image());
+        self.upload_problem().or_else(damage)
+    }
+
+    /// A job fails only after minutes of retries, so a request that is being retried counts too.
+    fn upload_problem(&self) -> Option<String> {
         let backlog = self.consolidator.backlog().lock();
         let stalled = backlog.stalled(Instant::now())?;
         let retried = || Some(self.store.last_failure()?.to_string());

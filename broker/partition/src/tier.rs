@@ -6,6 +6,7 @@
 //! ```
 
 mod cache;
+mod damage;
 mod demands;
 pub mod footer;
 pub(crate) mod keeper;
@@ -15,6 +16,7 @@ mod metrics;
 mod piece;
 mod rate_limiter;
 mod reading;
+mod recheck;
 mod remote;
 mod search;
 mod stores;

@@ -53,6 +53,17 @@ groups:
           description: |
             A copy of cluster {{ $labels.namespace }}/{{ $labels.cluster }} writes to the same timeline.
             This cluster uploads nothing until `millrace backup new-timeline`.
+      - alert: MillraceTieredRecordsUnreadable
+        expr: |
+          max by (namespace, cluster) (last_over_time(millrace_tiering_unreadable[5m])) > 0
+        labels: { severity: critical }
+        annotations:
+          runbook: docs/runbooks/tiered-records-unreadable.md
+          dashboard: /d/millrace-cluster?var-namespace={{ $labels.namespace }}&var-cluster={{ $labels.cluster }}
+          summary: Cluster {{ $labels.namespace }}/{{ $labels.cluster }} cannot read tiered records
+          description: |
+            A reader of cluster {{ $labels.namespace }}/{{ $labels.cluster }} has reached tiered records that are missing or damaged.
+            Consumers wait at these records. `millrace backup status` names the object and the fix.
       - alert: MillraceTieringStalled
         expr: |
           max by (namespace, cluster) (last_over_time(millrace_tiering_stalled_seconds[5m])) > 600

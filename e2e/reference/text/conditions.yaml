@@ -329,8 +329,8 @@ BrokerCluster:
       Tiered: The brokers report no problem with tiered records.
     "False":
       Failing:
-        - Records cannot be uploaded or copied, so the volumes may fill. The message has the cause.
-        - See the [runbook](../runbooks/object-store-unreachable.md).
+        - Records cannot be uploaded or copied, so the volumes may fill. Or a reader has met a missing or damaged object. The message has the cause.
+        - See the runbooks for [uploads](../runbooks/tiering-stalled.md) and for [reads](../runbooks/tiered-records-unreadable.md).
     Unknown:
       NotObserved: No broker tells of the tiered partitions.
   Secured:

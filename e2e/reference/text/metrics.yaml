@@ -56,6 +56,7 @@ descriptions:
   millrace_tiering_failures_total: Uploads and copies of tiered partitions that failed.
   millrace_tiering_inherited_partitions: Tiered partitions that this broker leads, and that still read objects of an earlier timeline.
   millrace_tiering_stalled_seconds: The longest time for which a tiered partition that this broker leads has waited for an upload or a copy without progress.
+  millrace_tiering_unreadable: 1 while tiered records that this broker was asked for are missing or damaged.
   millrace_tiering_stored_bytes: The size of the slabs of the tiered partitions that this broker leads.
   millrace_tiering_waiting_bytes: The size of the records whose upload is due, in the tiered partitions that this broker leads.
   millrace_broker_restart_permitted: 1 while somebody holds the restart permit for the named broker. Every broker reports all brokers.
@@ -172,6 +173,7 @@ descriptions:
   MillraceBackupGap: A time without points has ended within the last hour.
   MillraceBackupStale: The newest point of the backup is older than 5 minutes and three intervals.
   MillraceTieringStalled: A tiered partition has waited more than 10 minutes for an upload or a copy.
+  MillraceTieredRecordsUnreadable: A reader has reached tiered records that are missing or damaged.
   MillraceObjectStoreUnreachable: A broker's latest request to the object store has failed, and there are new failures.
   MillraceDiskFilling: A broker's disk has less than 15 % free.
   MillraceDiskFullSoon: The trend of the last 6 hours fills a broker's disk within 4 hours. The rule needs 6 hours of history.

@@ -1,10 +1,11 @@
 """A store that is away, or that has lost or changed a slab. The test of a full disk needs root."""
 
 import itertools
+import urllib.request
 
 import wire
 from brokers import Refused
-from tiers import VALUE_BYTES, Tiering, Topic, holders, take, value, values
+from tiers import TIERED, VALUE_BYTES, Tiering, Topic, holders, take, value, values
 from waiting import until
 
 VOLUME_MIB = 32
@@ -37,11 +38,28 @@ class Damage(Tiering):
         cluster.start()
         self.assertEqual(topic.offset(wire.EARLIEST), 0)
         self.assertEqual(await_failed_fetch(topic, 30), wire.STORAGE_ERROR)
+        self.check_report()
         with self.assertRaisesRegex(Refused, self.slab.name):
             cluster.millrace("topic", "consume", topic.name, "--format", r"%o\n")
         self.assertIn(self.slab.name, cluster.brokers[0].log.read_text())
         with topic.consumer(60) as consumer:
             self.assertEqual(take(consumer, 30), list(range(60, 90)))
+
+    def is_gauge_set(self):
+        with urllib.request.urlopen(f"http://127.0.0.1:{self.topic.leader().ports['ADMIN']}/metrics") as answer:
+            (line,) = (line for line in answer.read().decode().splitlines() if line.startswith("millrace_tiering_unreadable"))
+        return float(line.split()[-1]) == 1
+
+    def check_report(self):
+        cluster = self.topic.cluster
+        status = cluster.await_status("the damage", lambda status: self.slab.name in (status["tiering"]["problem"] or ""))
+        self.assertRegex(status["tiering"]["problem"], f"partition 0 of the topic '{self.topic.name}'.*put it back.*before offset 60")
+        self.assertRegex(cluster.millrace("backup", "status"), f"tiering problem.*{self.slab.name}")
+        self.assertTrue(self.is_gauge_set())
+
+    def await_end_of_report(self):
+        self.topic.cluster.await_status("the end of the damage", lambda status: not status["tiering"]["problem"])
+        self.assertFalse(self.is_gauge_set())
 
     def check_repair(self):
         """A consumer waits before the slab, and goes on when the slab is back."""
@@ -50,6 +68,7 @@ class Damage(Tiering):
             await_failed_fetch(self.topic, 30)
             self.slab.write_bytes(self.whole)
             self.assertEqual(take(consumer, 60), list(range(30, 90)))
+        self.await_end_of_report()
 
     def test_a_missing_slab_is_an_error(self):
         self.slab.unlink()
@@ -66,6 +85,26 @@ class Damage(Tiering):
         self.check_error()
         self.topic.cluster.millrace("topic", "trim", self.topic.name, "--before", 60)
         self.assertEqual(self.topic.read(), list(range(60, 90)))
+        self.await_end_of_report()
+
+    def test_the_report_ends_without_a_reader(self):
+        self.slab.unlink()
+        self.topic.cluster.start()
+        self.assertEqual(self.topic.offset(wire.EARLIEST), 0)
+        await_failed_fetch(self.topic, 30)
+        self.check_report()
+        self.slab.write_bytes(self.whole)
+        self.await_end_of_report()
+
+    def test_the_report_ends_with_the_topic(self):
+        self.slab.unlink()
+        self.check_error()
+        cluster = self.topic.cluster
+        # The status asks the brokers only while some partition is tiered.
+        deleted, self.topic = self.topic, Topic(cluster, "other").create(TIERED)
+        cluster.await_status("two tiered partitions", lambda status: status["tiering"]["partitions"] == 2)
+        cluster.millrace("topic", "delete", deleted.name)
+        self.await_end_of_report()
 
 
 class Away(Tiering):

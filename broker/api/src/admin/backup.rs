@@ -39,7 +39,7 @@ pub struct TieringStatus {
     pub bytes: u64,
     /// Partitions that still read objects of an earlier timeline. At 0 the cluster is self-contained.
     pub inherited_partitions: u64,
-    /// Why slabs cannot be written or copied, with the fix.
+    /// Why slabs cannot be written, copied or read, with the fix.
     pub problem: Option<String>,
 }
 

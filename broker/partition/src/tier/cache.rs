@@ -12,6 +12,7 @@ use model::{Epoch, Offset, TopicPartition};
 use tokio::sync::watch;
 use tokio::time::Instant;
 
+use super::damage::Failure;
 use super::piece::Piece;
 
 /// A block is kept this long for its first read, and at most this long again for the reads after that.
@@ -38,7 +39,7 @@ pub(super) struct Key {
 }
 
 /// `None` until the load has ended.
-pub(super) type Arrival = Option<Result<Arc<Piece>, String>>;
+pub(super) type Arrival = Option<Result<Arc<Piece>, Failure>>;
 
 /// How far the readers of a block have come, in the order of eviction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

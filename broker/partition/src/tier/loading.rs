@@ -13,6 +13,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::Remote;
 use super::cache::{Arrival, Claim, Key, Log, Stage};
+use super::damage::Failure;
 use super::demands::{Asked, Wanted};
 use super::piece::{Part, Piece, Place};
 use crate::{Read, ReadError};
@@ -65,7 +66,7 @@ impl Remote {
         limit: Offset,
     ) -> Result<Part, ReadError> {
         let part = piece.read(read, limit);
-        let part = part.map_err(|why| self.failure(stored.log, why))?;
+        let part = part.map_err(|why| self.failure(stored.log, Failure::passing(why)))?;
         self.metrics.read_bytes.inc_by(part.run.len() as u64);
         let (key, end) = (
             Key::of(stored.log, &piece.place.block),
@@ -86,10 +87,15 @@ impl Remote {
         Ok(part)
     }
 
-    /// Counts and logs a failure.
-    pub(super) fn failure(&self, log: Log, why: String) -> ReadError {
-        self.metrics.failed(log.partition, &why);
-        ReadError::Store(why)
+    pub(super) fn failure(&self, log: Log, failure: Failure) -> ReadError {
+        ReadError::Store(self.report(log, failure))
+    }
+
+    /// Counts and logs a failure, and keeps damage for the status. Returns the text for the reader.
+    fn report(&self, log: Log, failure: Failure) -> String {
+        self.metrics.failed(log.partition, &failure.why);
+        self.damages.lock().note(log.partition, &failure);
+        failure.why
     }
 
     /// Waits for room in the order of arrival, and then for the block.
@@ -97,7 +103,7 @@ impl Remote {
         self: &Arc<Self>,
         claim: Claim,
         place: Place,
-    ) -> Result<Arc<Piece>, String> {
+    ) -> Result<Arc<Piece>, Failure> {
         let joined = self.cache.lock().join(&claim, Instant::now());
         let mut arrival = match joined {
             Some(arrival) => arrival,
@@ -113,7 +119,7 @@ impl Remote {
         };
         let arrived = arrival.wait_for(Option::is_some).await.ok();
         let arrived = arrived.and_then(|arrived| arrived.clone());
-        arrived.unwrap_or_else(|| Err("the broker stops".to_owned()))
+        arrived.unwrap_or_else(|| Err(Failure::passing("the broker stops".to_owned())))
     }
 
     /// Loads a block for as long as a reader asks for it.
@@ -128,9 +134,7 @@ impl Remote {
                 break None;
             }
         };
-        if let Some(why) = &failure {
-            self.metrics.failed(wanted.0.partition, why);
-        }
+        let failure = failure.map(|failure| self.report(wanted.0, failure));
         self.demands.lock().ended(wanted, failure, Instant::now());
         self.keep_swept();
         wake();
@@ -140,7 +144,7 @@ impl Remote {
         self: &Arc<Self>,
         (log, offset): Wanted,
         manifest: &ManifestRef,
-    ) -> Result<(), String> {
+    ) -> Result<(), Failure> {
         let place = self.locate(manifest, offset).await?;
         let claim = Claim {
             key: Key::of(log, &place.block),
@@ -156,22 +160,24 @@ impl Remote {
         self: &Arc<Self>,
         of: &ManifestRef,
         offset: Offset,
-    ) -> Result<Place, String> {
+    ) -> Result<Place, Failure> {
         let slab = {
             let manifest = self.manifest(of).await;
-            let manifest = manifest.map_err(|error| explain(&error, of.end))?;
+            let manifest = manifest.map_err(|error| Failure::of(&error, offset.0, of.end))?;
             slabs_from(&manifest, offset).first().copied()
         };
         let Some(slab) = slab.filter(|slab| slab.from <= offset.0) else {
-            return Err(hole(offset..Offset(slab.map_or(of.end, |slab| slab.from))));
+            let end = Offset(slab.map_or(of.end, |slab| slab.from));
+            return Err(Failure::hole(offset..end));
         };
         let contents = self.contents(&slab).await;
-        let contents = contents.map_err(|error| explain(&error, slab.to))?;
+        let contents = contents.map_err(|error| Failure::of(&error, offset.0, slab.to))?;
         match contents.blocks_from(offset).first() {
             Some(block) if block.from <= offset.0 => Ok(contents.place(&slab, block)),
             _ => {
                 let how = format!("it has no block for offset {offset}");
-                Err(explain(&Error::damaged(&slab.object, &how), slab.to))
+                let error = Error::damaged(&slab.object, &how);
+                Err(Failure::of(&error, offset.0, slab.to))
             }
         }
     }
@@ -220,29 +226,29 @@ impl Remote {
         };
         let (arrival, remote, place) = (sender.subscribe(), self.clone(), place.clone());
         self.spawn(async move {
-            let end = place.block.to;
             let loaded = remote.download(place).await;
             let piece = loaded.as_ref().ok().cloned();
             let now = Instant::now();
             remote.cache.lock().arrived(&claim.key, piece, now);
-            sender.send_replace(Some(loaded.map_err(|error| explain(&error, end))));
+            sender.send_replace(Some(loaded));
             remote.room_freed.notify_one();
         });
         Some(arrival)
     }
 
-    async fn download(self: &Arc<Self>, place: Place) -> Result<Arc<Piece>, Error> {
+    pub(super) async fn download(self: &Arc<Self>, place: Place) -> Result<Arc<Piece>, Failure> {
         let (slab, block) = (place.slab, place.block);
+        let failure = |error: Error| Failure::of(&error, block.from, block.to);
         let rate = &self.surroundings.fetch_rate;
         self.limiter.admit(block.extent.len.into(), rate).await;
         let stores = self.stores_of(&slab.object);
         let chunk = self.request(&slab.object, stores.block(&slab, &block));
-        let bytes = chunk.await?.bytes;
+        let bytes = chunk.await.map_err(failure)?.bytes;
         self.metrics.loaded_bytes.inc_by(bytes.len() as u64);
         match tokio::task::spawn_blocking(move || Piece::check(place, bytes)).await {
             Ok(Ok(piece)) => Ok(Arc::new(piece)),
-            Ok(Err(how)) => Err(Error::damaged(&slab.object, &how)),
-            Err(error) => Err(Error::new(error.to_string())),
+            Ok(Err(how)) => Err(failure(Error::damaged(&slab.object, &how))),
+            Err(error) => Err(Failure::passing(error.to_string())),
         }
     }
 }
@@ -267,22 +273,4 @@ fn slabs_ahead(manifest: &Manifest, offsets: Range<Offset>, depth: usize) -> Vec
     };
     let slabs = slabs_from(manifest, offsets.start).iter();
     slabs.take_while(is_needed).copied().collect()
-}
-
-/// Says why records below `end` cannot be read, and how to get past them.
-pub(super) fn explain(error: &Error, end: i64) -> String {
-    match error.object() {
-        Some(object) => format!(
-            "the object {object} is {}: put it back from a copy of the store, or delete the records before offset {end}",
-            error.finding()
-        ),
-        None => error.to_string(),
-    }
-}
-
-pub(super) fn hole(offsets: Range<Offset>) -> String {
-    let (from, last, end) = (offsets.start, offsets.end.0 - 1, offsets.end);
-    format!(
-        "the offsets {from} to {last} are neither in the object store nor on this broker: delete the records before offset {end}"
-    )
 }

@@ -9,7 +9,8 @@ use tokio::time::timeout;
 
 use super::Precision;
 use super::cache::Log;
-use super::loading::{Stored, hole};
+use super::damage::Failure;
+use super::loading::Stored;
 use super::piece::Piece;
 use crate::handle::Snapshot;
 use crate::{Handle, Pool, Read, ReadData, ReadError, Role, TimedOffset, read};
@@ -214,7 +215,10 @@ impl Handle {
     /// Neither the manifest nor the local log has these offsets. A follower's metadata may only be late.
     fn lacks(&self, now: &Snapshot, from: Offset, to: Offset) -> ReadError {
         match now.role {
-            Role::Leader => self.0.remote.failure(self.log(now), hole(from..to)),
+            Role::Leader => self
+                .0
+                .remote
+                .failure(self.log(now), Failure::hole(from..to)),
             Role::Follower => ReadError::NotLeader {
                 leader: now.leader,
                 epoch: now.leader_epoch,

@@ -15,6 +15,7 @@ use uuid::Uuid;
 
 use super::Stores;
 use super::cache::Cache;
+use super::damage::Damages;
 use super::demands::Demands;
 use super::footer::Extra;
 use super::memo::Memo;
@@ -40,6 +41,7 @@ pub struct Remote {
     pub(super) footers: Memo<Contents>,
     pub(super) cache: Mutex<Cache>,
     pub(super) demands: Mutex<Demands>,
+    pub(super) damages: Mutex<Damages>,
     /// Held by the first of the loads that wait for room in the cache.
     pub(super) turn: tokio::sync::Mutex<()>,
     pub(super) room_freed: Notify,
@@ -70,6 +72,7 @@ impl Remote {
             footers: Memo::new(part),
             cache: Mutex::new(Cache::new(bytes_max - 2 * part)),
             demands: Mutex::default(),
+            damages: Mutex::default(),
             turn: tokio::sync::Mutex::default(),
             room_freed: Notify::new(),
             limiter: RateLimiter::default(),

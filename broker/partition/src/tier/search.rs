@@ -7,7 +7,8 @@ use model::{Epoch, Offset};
 
 use super::Remote;
 use super::cache::{Claim, Key, Stage};
-use super::loading::{Stored, explain, hole, slabs_from};
+use super::damage::Failure;
+use super::loading::{Stored, slabs_from};
 use super::piece::{Contents, Piece, Place};
 use crate::{Pool, ReadError, TimedOffset};
 
@@ -36,7 +37,7 @@ impl Remote {
             }
             if slab.from > searched.0 {
                 let missing = searched..stored.offsets.end.min(Offset(slab.from));
-                return Err(self.failure(stored.log, hole(missing)));
+                return Err(self.failure(stored.log, Failure::hole(missing)));
             }
             searched = Offset(slab.to);
             if slab.max_time_ms < timestamp {
@@ -135,14 +136,15 @@ impl Remote {
             depth: 1,
         };
         let piece = self.obtain(claim, place).await;
-        let piece = piece.map_err(|why| self.failure(stored.log, why))?;
+        let piece = piece.map_err(|failure| self.failure(stored.log, failure))?;
         let found = readers.run(move || search(&piece)).await;
         found.unwrap_or(Err(ReadError::NotAvailable))
     }
 
     async fn manifest_of(self: &Arc<Self>, stored: &Stored) -> Result<Arc<Manifest>, ReadError> {
         let manifest = self.manifest(&stored.manifest).await;
-        manifest.map_err(|error| self.failure(stored.log, explain(&error, stored.manifest.end)))
+        let (from, end) = (stored.offsets.start.0, stored.manifest.end);
+        manifest.map_err(|error| self.failure(stored.log, Failure::of(&error, from, end)))
     }
 
     async fn contents_of(
@@ -151,7 +153,7 @@ impl Remote {
         slab: &Slab,
     ) -> Result<Arc<Contents>, ReadError> {
         let contents = self.contents(slab).await;
-        contents.map_err(|error| self.failure(stored.log, explain(&error, slab.to)))
+        contents.map_err(|error| self.failure(stored.log, Failure::of(&error, slab.from, slab.to)))
     }
 }
 

@@ -9,6 +9,7 @@ use std::time::Duration;
 use archive::{Chunk, Manifest, Slab, Store};
 use bytes::Bytes;
 use commitlog::headers_in;
+use machine::metadata::tier::Tier;
 use model::archive::{LogKey, ManifestRef};
 use model::batch::txn::Aborted;
 use model::batch::{self, Builder};
@@ -286,6 +287,25 @@ async fn a_missing_slab_a_bad_batch_and_a_hole_are_named_and_stop_no_other_range
         assert!(why.ends_with(&format!("before offset {end}")), "{why}");
     }
     assert!(rig.read(0).await.is_ok() && rig.read(30).await.is_ok());
+}
+
+#[tokio::test]
+async fn damage_is_kept_until_its_records_can_be_read_again() {
+    let store = Store::in_memory();
+    let missing = slab(&Store::in_memory(), vec![block(0)], &[]).await;
+    let rig = Rig::new(&store, vec![missing], PLENTY).await;
+    let why = rig.failure(4).await;
+    let whole = manifest(&store, slabs(&store, 1).await).await;
+    let broken = rig.stored.manifest;
+    for (start, manifest, is_kept) in [(0, broken, true), (6, broken, true), (6, whole, false)] {
+        let tier = Some(Tier {
+            start: Offset(start),
+            manifest: Some(manifest),
+        });
+        rig.remote.recheck(|_| tier, |_, _| true).await;
+        let kept = rig.remote.damages.lock().first(|_| tier);
+        assert_eq!(kept.map(|of| of.why), is_kept.then(|| why.clone()));
+    }
 }
 
 #[tokio::test]

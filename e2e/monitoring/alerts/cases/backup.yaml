@@ -83,6 +83,23 @@ MillraceBackupCollided:
     millrace_backup_collided{$main}: 0 0 1x2 | 1x3
     firing: [2, 10]
 
+MillraceTieredRecordsUnreadable:
+  labels: $main
+  fires:
+    millrace_tiering_unreadable{$main}: 0 0 1x8
+    firing: [2, 10]
+  quiet:
+    millrace_tiering_unreadable{$main}: 0x10
+  recovers:
+    millrace_tiering_unreadable{$main}: 0 0 1x3 0x4
+    firing: [2, 5]
+  leader moves:
+    millrace_tiering_unreadable{$main}: 0 0 1x2 | 1x4
+    firing: [2, 10]
+  pod replaced:
+    millrace_tiering_unreadable{$main}: 0 0 1x2 | 1x3
+    firing: [2, 10]
+
 MillraceTieringStalled:
   labels: $main
   fires:

@@ -1,0 +1,62 @@
+//! Reports the damage that readers have met, and reads it again to learn when it is mended.
+
+use std::sync::Arc;
+
+use machine::metadata::image::Image;
+use machine::metadata::tier::Tier;
+use model::archive::ManifestRef;
+use model::{Offset, TopicPartition};
+
+use super::Remote;
+use super::damage::Failure;
+
+impl Remote {
+    /// The first tiered records that this broker cannot read, with the cause and the fix. An outage does not count.
+    pub fn damage(&self, image: &Image) -> Option<String> {
+        let damage = self.damages.lock().first(|of| image.archive.tier(of))?;
+        let topic = &image.topics.get(&damage.partition.topic)?.name;
+        let (number, why) = (damage.partition.partition, damage.why);
+        Some(format!(
+            "partition {number} of the topic '{topic}' has records that cannot be read; {why}"
+        ))
+    }
+
+    /// Reads the damaged ranges in order, and forgets the mended ones. It stops at the first that still fails, which is
+    /// the one that [`Self::damage`] reports.
+    pub async fn recheck(
+        self: &Arc<Self>,
+        tier_of: impl Fn(TopicPartition) -> Option<Tier>,
+        is_below_local: impl Fn(TopicPartition, Offset) -> bool,
+    ) {
+        loop {
+            let first = self.damages.lock().first(&tier_of);
+            let Some(damage) = first else { return };
+            let Some(tier) = tier_of(damage.partition) else {
+                return;
+            };
+            let offset = damage.offsets.start.max(tier.start);
+            let failure = match tier.manifest.filter(|_| offset < tier.end()) {
+                Some(manifest) => self.probe(&manifest, offset).await.err(),
+                // The hole between the manifest and the local log is still there.
+                None if is_below_local(damage.partition, offset) => return,
+                None => None,
+            };
+            let mut damages = self.damages.lock();
+            let Some(failure) = failure else {
+                damages.forget(&damage);
+                continue;
+            };
+            if failure.is_damage() {
+                damages.forget(&damage);
+                damages.note(damage.partition, &failure);
+            }
+            return;
+        }
+    }
+
+    /// Downloads and checks the block that has `offset`. It takes no room from the readers.
+    async fn probe(self: &Arc<Self>, of: &ManifestRef, offset: Offset) -> Result<(), Failure> {
+        let place = self.locate(of, offset).await?;
+        self.download(place).await.map(drop)
+    }
+}
