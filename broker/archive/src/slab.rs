@@ -43,6 +43,9 @@ pub struct Slab {
     /// The size of the chunks.
     pub bytes: u64,
     pub footer: Extent,
+    /// See [`ManifestRef::waits_from`]. The offset may lie in an earlier slab.
+    #[serde(default)]
+    pub waits_from: Option<i64>,
 }
 
 /// The end of a slab.
@@ -76,6 +79,7 @@ impl Manifest {
             epoch: last.epoch,
             bytes: sizes.fold(0, u64::saturating_add),
             inherited: u32::try_from(inherited).unwrap_or(u32::MAX),
+            waits_from: last.waits_from,
         })
     }
 }

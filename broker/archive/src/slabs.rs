@@ -146,6 +146,7 @@ impl SlabWriter {
             max_time_ms,
             bytes,
             footer,
+            waits_from: None,
         })
     }
 }

@@ -42,6 +42,9 @@ pub struct ManifestRef {
     /// The number of slabs that lie in another timeline than the manifest.
     #[serde(default)]
     pub inherited: u32,
+    /// No delayed record below this offset waits at `end`. `None` if none waits at all.
+    #[serde(default)]
+    pub waits_from: Option<i64>,
 }
 
 /// A point of a timeline. Numbers start at 1 and have no gaps, and times never go back.

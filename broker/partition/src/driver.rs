@@ -201,6 +201,11 @@ impl Driver {
                 older,
                 below,
             } => self.with(partition, |hosted| hosted.local.inherit(*older, below)),
+            Job::Refill {
+                partition,
+                from,
+                answer,
+            } => self.with(partition, |hosted| hosted.refill(from, answer, now_ms)),
             Job::Remove { partition } => self.remove(partition),
             Job::Append {
                 partition,

@@ -23,6 +23,7 @@ mod run;
 #[cfg(test)]
 mod tests;
 mod waiting;
+mod waits;
 
 use std::path::Path;
 
@@ -40,6 +41,7 @@ use decided::{Decided, decided};
 use entry::Entry;
 use manifest::Found;
 use waiting::Waiting;
+pub use waits::Waits;
 
 /// Records, and bytes of them, that are handed over in one batch; a larger record comes alone.
 const BATCH_RECORDS: usize = 1000;

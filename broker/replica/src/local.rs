@@ -118,6 +118,8 @@ pub struct Local {
     /// High watermark as it was noted there.
     pub(crate) watermark_at: Offset,
     pub(crate) tier: Option<Tier>,
+    /// The role that this replica takes when it has [refilled](Self::refill) its log.
+    pub(crate) elected: Option<Membership>,
     /// The producers were counted from this offset on, without a file that has the older ones.
     pub(crate) counted_from: Option<Offset>,
 }
@@ -205,12 +207,7 @@ impl Local {
         // What was admitted under the old role is written before the new one is known.
         let mut effects = self.write(now_ms);
         self.rules = rules;
-        if membership.leader == Some(self.this)
-            && membership.leader_epoch > self.machine.membership().leader_epoch
-            && let Err(error) = self.adopt_store(now_ms)
-        {
-            effects.extend(self.fail(&error, now_ms));
-        }
+        let membership = self.present_role(membership, now_ms, &mut effects);
         extend(&mut effects, self.machine.agree(rules, membership, now_ms));
         self.stay_if_needed(&mut effects, now_ms);
         effects.push(Effect::Follow);

@@ -102,6 +102,7 @@ impl Opening<'_> {
             fault: None,
             warm_since_ms: None,
             tier: None,
+            elected: None,
             counted_from: counted.from,
         })
     }

@@ -1,10 +1,10 @@
 //! A replica of a partition whose older records are in the object store.
 //!
-//! The local log never starts above [`Tier::end`], so the store and the replica together have every record from
+//! The local log never starts above [`Tier::needed_from`], so the store and the replica together have every record from
 //! [`Tier::start`] on. A leader's log always continues the store's.
 
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 
 use commitlog::{Error, Retention};
 use machine::metadata::tier::Tier;
@@ -41,7 +41,7 @@ impl Local {
         let start = self.log.start_offset();
         let deleted = tier.start.min(self.deletable_end()).max(start);
         let stored = tier.manifest.filter(|of| self.has_last_of(of));
-        let stored = stored.map_or(start, |of| Offset(of.end));
+        let stored = stored.map_or(start, |_| tier.needed_from());
         let upto = stored.min(self.deletable_end()).min(kept);
         // Whole segments go first, because that also works on a full disk.
         let log = &mut self.log;
@@ -94,24 +94,31 @@ impl Local {
     }
 
     /// Makes the log of a new leader continue the store's. A manifest is never cut, so a log that disagrees with it is emptied.
-    pub(crate) fn adopt_store(&mut self, now_ms: i64) -> Result<(), Error> {
+    ///
+    /// Returns whether the log needs a [refill](Self::refill) first.
+    pub(crate) fn adopt_store(&mut self, now_ms: i64) -> Result<bool, Error> {
         let Some(tier) = self.tier else {
-            return Ok(());
+            return Ok(false);
         };
+        let has_waiting = tier.needed_from() < tier.end();
         if !self.continues(tier) {
             tracing::warn!(
                 partition = %self.partition,
                 end = %self.log.end_offset(),
                 store_end = %tier.end(),
-                "the new leader's log lacks records that the object store has, and starts over at the store's end"
+                start = %tier.needed_from(),
+                "the new leader's log lacks records that the object store has, and starts over"
             );
-            return self.start_over(tier.end(), now_ms);
+            self.start_over(tier.needed_from(), now_ms)?;
+            return Ok(has_waiting);
         }
         // Only committed records reach the store.
         if self.fault.is_none() && self.machine.high_watermark() < tier.end() {
             self.machine.copied(self.ends(), tier.end());
         }
-        Ok(())
+        // An earlier refill may have stopped before its markers.
+        let is_decided = self.machine.producers().transactions().open().is_empty();
+        Ok(has_waiting && !is_decided && self.log.end_offset() == tier.end())
     }
 
     /// Empties a follower's log that ends at its leader's local start with records that it has not seen decided.

@@ -32,6 +32,7 @@ fn slabs(start: i64, end: i64) -> Option<ManifestRef> {
         epoch: 0,
         bytes: 1,
         inherited: 0,
+        waits_from: None,
     })
 }
 

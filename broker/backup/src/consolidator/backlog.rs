@@ -232,6 +232,7 @@ mod tests {
             epoch: 0,
             bytes: 1,
             inherited: 0,
+            waits_from: None,
         });
         let start = Offset(start);
         vec![Led {

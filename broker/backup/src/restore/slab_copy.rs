@@ -64,6 +64,9 @@ impl SlabCopy<'_> {
             writer.put(chunk).await?;
             (self.tracked).edit(|of| (of.slab_bytes, of.problem) = (of.slab_bytes + bytes, None));
         }
-        Ok(writer.finish(slab.epoch, extra.encode()).await?)
+        Ok(Slab {
+            waits_from: slab.waits_from,
+            ..writer.finish(slab.epoch, extra.encode()).await?
+        })
     }
 }

@@ -48,9 +48,16 @@ pub enum Step {
 }
 
 impl Tier {
-    /// A replica may delete its records below this offset, and no others.
+    /// The store has the records below this offset.
     pub fn end(&self) -> Offset {
         self.manifest.map_or(self.start, |of| Offset(of.end))
+    }
+
+    /// A replica may delete its records below this offset, and no others. Only a local log releases delayed records, so
+    /// they stay until the store has their release too.
+    pub fn needed_from(&self) -> Offset {
+        let waits_from = self.manifest.and_then(|of| of.waits_from).map(Offset);
+        waits_from.map_or(self.end(), |from| from.max(self.start).min(self.end()))
     }
 
     /// Whether a new manifest has every record from the start to at least the present end.

@@ -77,9 +77,10 @@ impl Hosted {
         self.look_again();
         let start = self.local.log().start_offset();
         let effects = self.local.assign(membership, rules, log, now_ms);
-        if self.local.log().start_offset() != start {
-            // A new leader has started over at the store's end.
-            self.shared.pins.truncated(start);
+        let new_start = self.local.log().start_offset();
+        if new_start != start || self.local.lacks_records().is_some() {
+            // A new leader has started over from the store.
+            self.shared.pins.truncated(start.min(new_start));
         }
         self.act(effects);
         if (!self.local.machine().is_leading() || settings.topic().key_version_header.is_none())

@@ -14,7 +14,7 @@ use machine::replica::producers::Producers;
 use machine::replica::{Membership, Position, producers::ActiveProducer};
 use model::{BrokerId, Epoch, Offset, TopicPartition, batch::Batch};
 use parking_lot::{Condvar, Mutex};
-use replica::Answer;
+use replica::{Answer, Refill};
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
 use super::Deletion;
@@ -44,6 +44,12 @@ pub(crate) enum Job {
         partition: TopicPartition,
         older: Box<Producers>,
         below: Offset,
+    },
+    /// See [`replica::Local::refill`]. `None` if an object is missing or damaged.
+    Refill {
+        partition: TopicPartition,
+        from: Offset,
+        answer: Option<Refill>,
     },
     /// The replica is not to be here any more: close it and remove its files.
     Remove { partition: TopicPartition },

@@ -10,7 +10,7 @@ use commitlog::{Error, Retention};
 use machine::metadata::archive::LEVEL;
 use machine::metadata::tier::Tier;
 use model::{Offset, TopicPartition};
-use replica::NotDeleted;
+use replica::{Effect, NotDeleted, Refill};
 
 use super::{Driver, hosted::Hosted};
 use crate::clock;
@@ -132,9 +132,45 @@ impl Hosted {
         self.publish();
     }
 
+    /// Applies the keeper's answer to a request for the records from `from` on. `None` means a missing or damaged object.
+    pub(super) fn refill(&mut self, from: Offset, answer: Option<Refill>, now_ms: i64) {
+        let before = self.local.lacks_records();
+        let effects = match answer {
+            Some(answer) => self.local.refill(from, answer, (now_ms, clock::wall_ms())),
+            None if self.settings().copies_to_store() => return,
+            None => self.local.abandon_refill(now_ms),
+        };
+        self.after_refill(effects);
+        // After a failure the next maintenance asks again.
+        if self.local.lacks_records() != before {
+            self.ask_for_records(now_ms);
+        }
+    }
+
+    fn ask_for_records(&mut self, now_ms: i64) {
+        let Some((manifest, from)) = self.local.lacks_records() else {
+            return;
+        };
+        if self.settings().ends_tiering() {
+            let effects = self.local.abandon_refill(now_ms);
+            return self.after_refill(effects);
+        }
+        self.context.keeper.refill(self.handle(), manifest, from);
+    }
+
+    fn after_refill(&mut self, effects: Vec<Effect>) {
+        let has_changed = !effects.is_empty();
+        self.act(effects);
+        if has_changed {
+            self.context.sessions.role_changed(self.partition);
+            self.context.roster.changed();
+        }
+    }
+
     /// Returns whether the local start has moved.
     fn maintain_tier(&mut self, now_ms: i64, is_sweep: bool) -> bool {
         let start = self.local.log().start_offset();
+        self.ask_for_records(now_ms);
         // A disk that fails would otherwise be reported each second.
         if let Err(error) = self.offload(now_ms, is_sweep)
             && is_sweep
@@ -249,7 +285,11 @@ impl Hosted {
         wall_ms: i64,
     ) -> Result<Expiry, Error> {
         // The backup needs no record that is in a slab.
-        let needed = self.first_needed().max(tier.end());
+        let mut needed = self.first_needed().max(tier.end());
+        // A delayed record stays until the store has its release.
+        if tier.needed_from() < tier.end() && self.settings().copies_to_store() {
+            needed = tier.needed_from();
+        }
         Ok(Expiry {
             tier,
             retention: self.local.log().retention(),

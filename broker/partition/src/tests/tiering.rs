@@ -79,6 +79,7 @@ impl Cluster {
                 epoch: leader_epoch.0.into(),
                 bytes: 1,
                 inherited: 0,
+                waits_from: None,
             },
             deadline_ms: i64::MAX,
         }];

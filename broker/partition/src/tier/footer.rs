@@ -1,15 +1,16 @@
 //! The footer of a partition's slab. It has all that a reader or a new replica needs without the local log.
 //!
 //! ```text
-//! format u8 | is_stable u8 | count u32, (epoch i32, first offset i64)... | count u32, (producer i64, first i64, marker i64)... | producers
+//! format u8 | is_stable u8 | count u32, (epoch i32, first offset i64)... | count u32, (producer i64, first i64, marker i64)... | waits | producers
 //! ```
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use machine::replica::producers::Producers;
 use model::batch::txn::Aborted;
 use model::{Epoch, Offset};
+pub use replica::Waits;
 
-const FORMAT: u8 = 1;
+const FORMAT: u8 = 2;
 
 /// The `extra` of a slab's footer.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -20,6 +21,8 @@ pub struct Extra {
     pub epochs: Vec<(Epoch, Offset)>,
     /// The aborted transactions that overlap the slab. Their markers may lie behind it.
     pub aborted: Vec<Aborted>,
+    /// The delayed records that wait at the slab's end, also those of earlier slabs.
+    pub waits: Waits,
     /// The producers and their open transactions at the slab's end. A replica has the same bound on their number.
     pub producers: Producers,
 }
@@ -41,6 +44,7 @@ impl Extra {
             out.put_i64(aborted.first_offset.0);
             out.put_i64(aborted.marker_offset.0);
         }
+        self.waits.put(&mut out);
         out.put(self.producers.encode());
         out.freeze()
     }
@@ -64,6 +68,7 @@ impl Extra {
                 marker_offset: Offset(bytes.try_get_i64().ok()?),
             });
         }
+        extra.waits = Waits::take(&mut bytes)?;
         extra.producers = Producers::decode(bytes)?;
         Some(extra)
     }

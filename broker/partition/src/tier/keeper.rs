@@ -1,4 +1,4 @@
-//! Submits the leaders' changes to their tiers, and loads the producers that a replica lacks.
+//! Submits the leaders' changes to their tiers, and loads the producers and the records that a replica lacks.
 //!
 //! ```text
 //! driver ── operation ──> decisions, with the manifest ──┐
@@ -7,6 +7,7 @@
 //! A driver posts an operation again for as long as it is needed, so the keeper retries nothing. A submission never waits for the store.
 
 mod decisions;
+mod refill;
 
 use std::collections::HashMap;
 use std::ops::Range;
@@ -50,6 +51,7 @@ struct Inner {
     runtime: runtime::Handle,
     operations: PendingWork<(Epoch, Operation)>,
     producer_loads: PendingWork<(ManifestRef, Offset)>,
+    refills: PendingWork<(ManifestRef, Offset)>,
     /// `None` if the keeper was stopped before it started.
     running: OnceLock<Option<(mpsc::Sender<Submission>, JoinHandle<()>)>>,
 }
@@ -96,6 +98,7 @@ impl Keeper {
             runtime: runtime::Handle::current(),
             operations: PendingWork::new(),
             producer_loads: PendingWork::new(),
+            refills: PendingWork::new(),
             running: OnceLock::new(),
         }))
     }
@@ -110,6 +113,13 @@ impl Keeper {
     pub(crate) fn inherit(&self, replica: Handle, manifest: ManifestRef, below: Offset) {
         if self.submissions().is_some() {
             self.0.producer_loads.post(replica, (manifest, below));
+        }
+    }
+
+    /// Sends the replica's driver the next records from `from` on.
+    pub(crate) fn refill(&self, replica: Handle, manifest: ManifestRef, from: Offset) {
+        if self.submissions().is_some() {
+            self.0.refills.post(replica, (manifest, from));
         }
     }
 
@@ -151,6 +161,7 @@ impl Keeper {
         }
         self.0.operations.by_partition.lock().clear();
         self.0.producer_loads.by_partition.lock().clear();
+        self.0.refills.by_partition.lock().clear();
     }
 
     fn submissions(&self) -> Option<&mpsc::Sender<Submission>> {
@@ -166,12 +177,15 @@ impl Keeper {
 
     async fn run(self, receiver: mpsc::Receiver<Submission>) {
         let (operations, producer_loads) = (&self.0.operations, &self.0.producer_loads);
+        let (refills, remote) = (&self.0.refills, &self.0.remote);
         tokio::join!(
             self.submit(receiver),
             operations
                 .serve(|replica, (epoch, operation)| self.carry_out(replica, epoch, operation)),
             producer_loads
                 .serve(|replica, (manifest, below)| self.load_producers(replica, manifest, below)),
+            refills
+                .serve(|replica, (manifest, from)| refill::send(remote, replica, manifest, from)),
         );
     }
 

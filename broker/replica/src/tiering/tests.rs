@@ -14,13 +14,13 @@ use super::*;
 use crate::{Answer, Opening, Timing, Watermarks};
 
 const ANYWHERE: Offset = Offset(i64::MAX);
-const RULES: Rules = Rules {
+pub(crate) const RULES: Rules = Rules {
     in_sync_min: 1,
     lag_max_ms: 1000,
     synced_only: false,
 };
 
-fn led_by(leader: i32, epoch: i32) -> Membership {
+pub(crate) fn led_by(leader: i32, epoch: i32) -> Membership {
     Membership {
         leader: Some(BrokerId(leader)),
         leader_epoch: Epoch(epoch),
@@ -32,7 +32,7 @@ fn led_by(leader: i32, epoch: i32) -> Membership {
 }
 
 /// Broker 2 follows broker 1 in epoch 3. Each batch gets a segment of its own.
-fn follower(directory: &Path) -> Local {
+pub(crate) fn follower(directory: &Path) -> Local {
     let opening = Opening {
         this: BrokerId(2),
         partition: TopicPartition {
@@ -84,7 +84,7 @@ fn filled(directory: &Path, high_watermark: i64) -> Local {
     local
 }
 
-fn tier(start: i64, end: i64, epoch: i64) -> Option<Tier> {
+pub(crate) fn tier(start: i64, end: i64, epoch: i64) -> Option<Tier> {
     let manifest = ManifestRef {
         object: ObjectName {
             timeline: Uuid::nil(),
@@ -96,6 +96,7 @@ fn tier(start: i64, end: i64, epoch: i64) -> Option<Tier> {
         epoch,
         bytes: 0,
         inherited: 0,
+        waits_from: None,
     };
     Some(Tier {
         start: Offset(start),
@@ -103,7 +104,12 @@ fn tier(start: i64, end: i64, epoch: i64) -> Option<Tier> {
     })
 }
 
-fn range(local: &Local) -> (i64, i64) {
+pub(crate) fn waiting_from(offset: i64, mut tier: Option<Tier>) -> Option<Tier> {
+    tier.as_mut()?.manifest.as_mut()?.waits_from = Some(offset);
+    tier
+}
+
+pub(crate) fn range(local: &Local) -> (i64, i64) {
     (local.log().start_offset().0, local.log().end_offset().0)
 }
 
@@ -125,6 +131,15 @@ fn a_replica_deletes_only_committed_records_that_the_store_has() {
         assert_eq!(range(&local), (start, 6), "{stored:?}");
         assert_eq!(local.log_start(), Offset(0));
     }
+}
+
+#[test]
+fn a_replica_keeps_the_records_whose_release_the_store_lacks() {
+    let directory = tempfile::tempdir().unwrap();
+    let mut local = filled(directory.path(), 6);
+    local.set_tier(waiting_from(2, tier(0, 5, 3)));
+    local.offload(Retention::NOTHING, ANYWHERE, 0).unwrap();
+    assert_eq!(range(&local), (2, 6));
 }
 
 #[test]

@@ -222,6 +222,7 @@ fn a_manifest_is_reserved_while_its_log_is_behind_and_withdrawn_with_its_topic()
         epoch: 0,
         bytes: 1,
         inherited: 0,
+        waits_from: None,
     };
     scene.image.archive.manifests.insert(ORDERS, manifest);
     assert_eq!(scene.take(&[]).point.body.reserved, [manifest]);
@@ -262,6 +263,7 @@ fn a_tiered_log_has_the_start_and_the_slabs_of_the_metadata_at_the_cut() {
         epoch: 4,
         bytes: 1,
         inherited: 0,
+        waits_from: None,
     };
     scene.image.archive.manifests.insert(ORDERS, manifest);
     scene.image.archive.tiers.insert(orders, model::Offset(2));

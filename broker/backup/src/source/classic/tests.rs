@@ -51,6 +51,7 @@ fn planned(bytes: u64, head: Option<Head>, manifest: Option<(i64, i64)>) -> (i64
             epoch,
             bytes: 1,
             inherited: 0,
+            waits_from: None,
         }),
         is_tiered: false,
     };
@@ -92,6 +93,7 @@ fn slabs_are_rewritten_when_most_is_garbage_or_many_are_small() {
             epoch: OWN,
             max_time_ms: -1,
             bytes,
+            waits_from: None,
             footer: archive::Extent {
                 at: 0,
                 len: 0,

@@ -41,6 +41,7 @@ fn planned(
             epoch,
             bytes: 1,
             inherited: 0,
+            waits_from: None,
         }),
         is_tiered: false,
     };

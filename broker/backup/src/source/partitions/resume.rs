@@ -148,6 +148,7 @@ mod tests {
                 epoch,
                 bytes: 1,
                 inherited: 0,
+                waits_from: None,
             }),
             is_tiered: false,
         }

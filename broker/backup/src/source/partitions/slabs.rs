@@ -5,7 +5,7 @@ use std::ops::Range;
 use archive::{Slab, Slabs};
 use broker_partition::backup::Excerpt;
 use broker_partition::tier::Stores;
-use broker_partition::tier::footer::Extra;
+use broker_partition::tier::footer::{Extra, Waits};
 use broker_runtime::clock;
 use futures::{StreamExt, stream};
 use machine::replica::producers::Producers;
@@ -30,6 +30,13 @@ pub(super) struct Job<'a> {
     /// Set for a tiered partition.
     pub(super) pace: Option<&'a Pace>,
     pub(super) producers_expire_ms: i64,
+}
+
+/// The state at a slab's end, from which the next slab goes on.
+#[derive(Default)]
+pub(super) struct Carried {
+    producers: Producers,
+    waits: Waits,
 }
 
 impl Job<'_> {
@@ -81,31 +88,34 @@ impl Job<'_> {
         if end_of(&kept) >= wanted.min(stable_end) {
             return Ok(kept);
         }
-        let mut producers = self.producers_after(&mut kept).await?;
+        let mut carried = self.carried_after(&mut kept).await?;
         let from = end_of(&kept);
         self.log.keep_from(from);
         let range = from..stable_end;
-        let slab = self.slab(history, range, Preceded::ByOlderReads, &mut producers);
+        let slab = self.slab(history, range, Preceded::ByOlderReads, &mut carried);
         kept.push(slab.await?);
         Ok(kept)
     }
 
     /// Drops last slabs whose footers cannot be used. The local log still has their records.
-    async fn producers_after(&self, slabs: &mut Vec<Slab>) -> Result<Producers, Error> {
+    async fn carried_after(&self, slabs: &mut Vec<Slab>) -> Result<Carried, Error> {
         while let Some(last) = slabs.last() {
-            if let Some(producers) = self.producers_of(last).await? {
-                return Ok(producers);
+            if let Some(carried) = self.carried_by(last).await? {
+                return Ok(carried);
             }
             tracing::warn!(object = %last.object, "a slab is missing or damaged, and is written again");
             slabs.pop();
         }
-        Ok(Producers::default())
+        Ok(Carried::default())
     }
 
     /// `None` if the slab's footer is missing or damaged.
-    pub(super) async fn producers_of(&self, slab: &Slab) -> Result<Option<Producers>, Error> {
+    pub(super) async fn carried_by(&self, slab: &Slab) -> Result<Option<Carried>, Error> {
         match self.stores.footer(slab).await {
-            Ok(footer) => Ok(Extra::decode(footer.extra).map(|extra| extra.producers)),
+            Ok(footer) => Ok(Extra::decode(footer.extra).map(|extra| Carried {
+                producers: extra.producers,
+                waits: extra.waits,
+            })),
             Err(error) if error.is_damage() => Ok(None),
             Err(error) => Err(error.into()),
         }
@@ -120,9 +130,9 @@ impl Job<'_> {
     ) -> Result<Vec<Slab>, Stop> {
         self.log.keep_from(range.start);
         self.to.allow_for(self.log.size_bytes(range.clone()).await?);
-        let (mut slabs, mut producers) = (Vec::new(), Producers::default());
+        let (mut slabs, mut carried) = (Vec::new(), Carried::default());
         while !range.is_empty() {
-            let slab = self.slab(history, range.clone(), preceded, &mut producers);
+            let slab = self.slab(history, range.clone(), preceded, &mut carried);
             let slab = slab.await?;
             range.start = Offset(slab.to);
             slabs.push(slab);
@@ -136,7 +146,7 @@ impl Job<'_> {
         history: &History,
         range: Range<Offset>,
         preceded: Preceded,
-        producers: &mut Producers,
+        Carried { producers, waits }: &mut Carried,
     ) -> Result<Slab, Stop> {
         let from = range.start;
         let sizes = (SLAB_BYTES, BLOCK_BYTES);
@@ -146,13 +156,14 @@ impl Job<'_> {
         let mut writer = self.to.begin();
         while !chunks.is_done() && (is_last || writer.bytes() < slab_bytes) {
             let (chunk, batches) = chunks.next().await?;
-            observe(producers, &batches);
+            observe(producers, waits, &batches);
             if let Some(pace) = self.pace {
                 pace.admit(chunk.bytes.len()).await;
             }
             writer.put(chunk).await?;
         }
         let to = chunks.position();
+        waits.start_at(history.start);
         producers.expire(clock::wall_ms().saturating_sub(self.producers_expire_ms));
         let begun = history.epochs.partition_point(|(_, first)| *first <= from);
         let epochs = history.epochs.iter().skip(begun.saturating_sub(1));
@@ -162,10 +173,14 @@ impl Job<'_> {
             epochs: epochs.collect(),
             is_stable: to <= self.log.commitment()?.stable_end,
             aborted: self.log.aborted(from..to).await?,
+            waits: waits.clone(),
             producers: producers.clone(),
         };
         let epoch = history.epoch_before(to.0)?;
-        Ok(writer.finish(epoch, extra.encode()).await?)
+        Ok(Slab {
+            waits_from: waits.oldest().map(|offset| offset.0),
+            ..writer.finish(epoch, extra.encode()).await?
+        })
     }
 }
 
@@ -189,11 +204,15 @@ pub(super) async fn copy(
         pace.admit(chunk.bytes.len()).await;
         writer.put(chunk).await?;
     }
-    writer.finish(slab.epoch, footer.extra).await
+    Ok(Slab {
+        waits_from: slab.waits_from,
+        ..writer.finish(slab.epoch, footer.extra).await?
+    })
 }
 
-fn observe(producers: &mut Producers, batches: &[Batch]) {
+fn observe(producers: &mut Producers, waits: &mut Waits, batches: &[Batch]) {
     for batch in batches {
+        waits.observe(batch);
         match Marker::of(batch) {
             Some(marker) => producers.observe_marker(&batch.header, marker),
             None => producers.observe(&batch.header),

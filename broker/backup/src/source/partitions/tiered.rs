@@ -7,13 +7,12 @@ use archive::{Slab, Slabs};
 use broker_partition::Roster;
 use broker_partition::backup::Excerpt;
 use broker_partition::tier::Stores;
-use machine::replica::producers::Producers;
 use model::{Offset, TopicPartition};
 
 use super::chunks::Preceded;
 use super::pace::Pace;
 use super::resume::History;
-use super::slabs::{self, Job};
+use super::slabs::{self, Carried, Job};
 use crate::source::{Consolidated, Error, SLAB_BYTES};
 
 /// One step copies inherited slabs up to this size or this number. New slabs of the partition wait meanwhile.
@@ -98,7 +97,7 @@ impl Tiers {
         if range.is_empty() || (last.is_none() && start > end) {
             return Ok(None);
         }
-        let mut producers = Producers::default();
+        let mut carried = Carried::default();
         if let Some(last) = last {
             if end > start && history.epoch_before(last.to)? != last.epoch {
                 return Err(Error::Disjoint(format!(
@@ -107,12 +106,12 @@ impl Tiers {
             }
             // After a hole or a damaged footer, the footers list only the producers that write again.
             if start <= end {
-                producers = job.producers_of(&last).await?.unwrap_or_default();
+                carried = job.carried_by(&last).await?.unwrap_or_default();
             }
         }
         let (bytes_max, _) = self.pace.sizes((SLAB_BYTES, 0));
         job.to.allow_for(self.pace.allowance(2 * bytes_max));
-        let slab = job.slab(&history, range, Preceded::Tiered, &mut producers);
+        let slab = job.slab(&history, range, Preceded::Tiered, &mut carried);
         Ok(Some(slab.await?))
     }
 

@@ -49,6 +49,7 @@ pub(super) fn publication() -> Publication {
             epoch: 0,
             bytes: 1,
             inherited: 0,
+            waits_from: None,
         },
         deadline_ms: 100,
     }

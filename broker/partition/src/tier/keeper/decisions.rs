@@ -96,6 +96,7 @@ mod tests {
             epoch: 0,
             max_time_ms,
             bytes: 100,
+            waits_from: None,
             footer: Extent {
                 at: 0,
                 len: 0,
@@ -164,6 +165,7 @@ mod tests {
                 epoch,
                 bytes: 0,
                 inherited: 0,
+                waits_from: None,
             };
             is_of_log(&manifest, &(Offset(10)..Offset(30)), |_| Some(Epoch(2)))
         };
