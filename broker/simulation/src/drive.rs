@@ -46,6 +46,9 @@ impl World {
 
     /// Tells the driver what differs from what it was told; see the broker's roster.
     pub(crate) fn assign_changed(&mut self, n: NodeId) {
+        if self.slow_roster == Some(n) {
+            return;
+        }
         let this = self.nodes[n].broker();
         let (mut jobs, mut removed) = (Vec::new(), Vec::new());
         let image = self.image_of(n);

@@ -15,6 +15,7 @@ use uuid::Uuid;
 
 use crate::Mutation;
 use crate::event::{Asked, Event, Job, NodeId};
+use crate::node::Place;
 use crate::quorum::place;
 use crate::world::World;
 
@@ -97,6 +98,7 @@ impl Store {
             epoch: local.reader().epoch_at(last.last_offset())?.0.into(),
             bytes: 0,
             inherited: 0,
+            waits_from: None,
         };
         let all = [self.batches(tier.manifest), &slab].concat();
         self.0.push(all);
@@ -178,6 +180,8 @@ impl World {
     }
 
     /// One broker gets an empty disk and is elected while all others stand still. The store's records must survive that.
+    ///
+    /// If its roster is slow, the replica learns of its tier and of its election from one image.
     pub(crate) fn elect_empty_disk(&mut self) {
         let partitions = self.partitions();
         let n = place(self.state_of(partitions[0]).replicas[0]);
@@ -186,6 +190,7 @@ impl World {
             node.paused_until_us = u64::MAX;
         }
         self.replace_disk(n);
+        self.slow_roster = self.plan.dice.chance(500).then_some(n);
         self.pass_until(self.now_us + OUTAGE_US);
         let places = partitions.iter().map(|at| (at.topic, at.partition));
         self.command(Command::ElectUnclean {
@@ -200,6 +205,10 @@ impl World {
             self.ledger.forget(partition, stored);
         }
         self.pass_until(self.now_us + OUTAGE_US / 10);
+        if self.slow_roster.take().is_some() && self.nodes[n].place == Place::Serving {
+            self.assign_changed(n);
+            self.pass_until(self.now_us + OUTAGE_US / 10);
+        }
         self.mend_all();
         self.heal();
         if self.ledger.violation().is_none() {

@@ -52,6 +52,8 @@ pub(crate) struct World {
     /// Links that carry nothing, from the first to the second.
     pub(crate) cut: Vec<(NodeId, NodeId)>,
     pub(crate) cut_from_quorum: Vec<NodeId>,
+    /// The roster of this node skips images, as the broker's does when it is slow.
+    pub(crate) slow_roster: Option<NodeId>,
     /// A loss that waits until it may come, and when it was drawn; see `fault`.
     pub(crate) planned: Option<(Loss, NodeId, u64)>,
     /// When something went wrong last, but for what `planned` waits for.
@@ -101,6 +103,7 @@ impl World {
             faults: BTreeMap::new(),
             cut: Vec::new(),
             cut_from_quorum: Vec::new(),
+            slow_roster: None,
             busy_until: BTreeMap::new(),
             agenda: Agenda::default(),
             topic: TopicId(Uuid::from_u128(7)),
