@@ -73,6 +73,11 @@
 //! | `POST /v1/restore/finish` | | [`ClusterRestore`]; ends the hold; idempotent |
 //! | `GET /v1/restores` | | `[`[`RestoreJob`]`]` |
 //! | `GET`, `PUT`, `DELETE /v1/restores/{id}?dry_run` | [`RestoreSpec`] | [`RestoreJob`]; starts a job once for each id, or cancels it |
+//! | `GET /v1/links` | | `[`[`Link`]`]` |
+//! | `GET`, `PUT`, `DELETE /v1/links/{name}` | [`LinkRequest`] | [`Link`]; [`Put`]`<`[`Link`]`>`; 204 |
+//! | `POST /v1/links/{name}/check` | [`LinkRequest`] | [`LinkReport`]; changes nothing, and the link need not exist |
+//! | `POST /v1/links/{name}/pause`, `/resume` | | [`Link`]; both are idempotent |
+//! | `POST /v1/links/{name}/verify`, `/promote`, `/fail-over`, `/resync` | [`LinkSelection`] | [`LinkReport`] |
 //! | `GET /v1/security` | | [`Security`] of the broker that answers |
 //! | `GET /v1/listeners` | | `[`[`Advertised`]`]` of brokers with TLS, SASL or several Kafka listeners |
 //! | `GET /v1/users` | | `[`[`User`]`]` |
@@ -138,6 +143,7 @@ mod group;
 mod health;
 mod ledger;
 mod letter;
+mod link;
 mod log_dir;
 mod message;
 mod offsets;
@@ -193,6 +199,11 @@ pub use ledger::{Ledger, LedgerReplay, LedgerReplayed, LedgerResolve, Receipt, U
 pub use letter::{
     DeadLetterQueue, DeadLetterTopic, Letter, LetterAction, LetterFilter, LetterJob, LetterJobSpec,
     LetterJobState, LetterPage, LetterPosition, LetterSearch, LetterStore,
+};
+pub use link::{
+    KafkaSource, Link, LinkCredentials, LinkFinding, LinkMember, LinkMessages, LinkReport,
+    LinkRequest, LinkSelection, LinkSpec, LinkState, LinkStatus, MirrorWrites, NameFilter,
+    RabbitSource, matches_any,
 };
 pub use log_dir::{LogDir, LogDirs, ReplicaSize};
 pub use message::{

@@ -26,6 +26,7 @@ pub mod growth;
 pub mod image;
 pub mod indexes;
 pub mod kafka_feature;
+pub mod link;
 pub mod longest;
 pub mod owner;
 pub mod parameter;

@@ -136,6 +136,12 @@ pub enum Service {
     Restore = 29,
     /// The mesh's own: at which IP address a broker is connected to a peer.
     Locate = 32,
+    /// The keys that open the credentials of links and shovels.
+    Keys = 33,
+    /// The progress of mirrors, and the actions on Kafka links.
+    Mirror = 34,
+    /// The state of shovels, of federation and of RabbitMQ links.
+    Shovel = 35,
 }
 
 /// Why a peer did not answer. The request may have had its effect on `Timeout` and `Unreachable`.
