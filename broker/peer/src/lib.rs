@@ -140,8 +140,10 @@ pub enum Service {
     Keys = 33,
     /// The progress of mirrors, and the actions on Kafka links.
     Mirror = 34,
-    /// The state of shovels, of federation and of RabbitMQ links.
+    /// The state of shovels and of federation, and the queues whose consumers wait.
     Shovel = 35,
+    /// The progress of RabbitMQ links, and the actions on them.
+    RabbitLink = 37,
 }
 
 /// Why a peer did not answer. The request may have had its effect on `Timeout` and `Unreachable`.
