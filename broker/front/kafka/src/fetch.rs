@@ -9,7 +9,7 @@ mod session;
 mod watched;
 
 use broker_auth::Listener;
-use broker_partition::{Limit, ReadData};
+use broker_partition::ReadData;
 use kafka_wire::messages::fetch::{
     EpochEndOffset, FetchableTopicResponse, LeaderIdAndEpoch, NodeEndpoint, PartitionData, Request,
     Response,
@@ -72,11 +72,7 @@ impl Serve for Request {
                 .min(by_quota)
                 .min(of_all.fold(0, usize::saturating_add)),
             patience: Duration::from_millis(u64::try_from(self.max_wait_ms).unwrap_or_default()),
-            limit: if committed {
-                Limit::LastStable
-            } else {
-                Limit::HighWatermark
-            },
+            limit: call.read_limit(committed),
             sends_files: call.client.takes_files && front.limits.load().sendfile,
         };
         let image = front.metadata.image();
