@@ -106,7 +106,7 @@ pub enum LinkMessages {
 #[serde(deny_unknown_fields)]
 pub struct LinkRequest {
     pub spec: LinkSpec,
-    /// `None` keeps the stored credentials, unless an address of the spec changes. An empty map removes them.
+    /// `None` keeps the stored credentials, and is refused if an address of the spec changes. An empty map removes them.
     #[serde(default)]
     pub credentials: Option<LinkCredentials>,
 }
@@ -129,6 +129,7 @@ impl LinkSelection {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Link {
     pub name: String,
+    /// Without a source if the link is deleted, and only its mirrors remain.
     pub spec: LinkSpec,
     pub status: LinkStatus,
 }

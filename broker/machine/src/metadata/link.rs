@@ -1,13 +1,18 @@
 //! Links, and the topics that they mirror.
 //!
 //! ```text
-//! Following -> Promoting -> Promoted            Following, Promoting, Stopped -> FailingOver -> Promoted
-//!     ^ |          |
-//!     | +-> Stopped|-> Resyncing -> Following
-//!     +------------+ a check has failed
+//! Following -> Promoting -> Promoted, or Following if a check fails
+//! Following, Promoting, Resyncing -> Stopped
+//! Following, Stopped -> Resyncing -> Following
+//! any phase before Promoted -> FailingOver -> Promoted
 //! ```
 //!
 //! A mirror takes no client's write before [`Phase::Promoted`], and no batch of the source from then on.
+
+mod mirrors;
+mod phases;
+mod producers;
+mod rules;
 
 use std::sync::Arc;
 
@@ -19,7 +24,16 @@ use uuid::Uuid;
 use super::command::Assignment;
 use super::feature::Level;
 
+pub(super) use mirrors::{check_writable, protect};
+pub(super) use phases::stop_after_cut;
+pub(super) use producers::leave_parents_ids;
+pub(super) use rules::carry_out;
+pub use rules::check_name;
+
 pub const LEVEL: Level = Level(10);
+
+/// The client id of a link at its source. A Millrace gives this client the delayed records too, as they are stored.
+pub const CLIENT_ID: &str = "millrace-link";
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Links {
@@ -55,7 +69,7 @@ pub struct Definition {
     pub forwards_writes: bool,
 }
 
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Link {
     /// The revision of the metadata at its creation. It tells a link from an earlier one of the same name.
     pub id: u64,
@@ -65,13 +79,15 @@ pub struct Link {
     pub source_id: Option<Arc<str>>,
     /// Groups that have had a member or a commit here. Their offsets are not copied any more.
     pub released_groups: OrdSet<Arc<str>>,
+    /// The ACLs that the link has created. It deletes one of them when the source does.
+    pub copied_acls: OrdSet<crate::access::acl::Acl>,
     /// Virtual hosts of a RabbitMQ link that are not in [`Phase::Following`].
     pub vhosts: OrdMap<Arc<str>, Phase>,
     /// The time of the newest wholly copied observation, logged now and then. A new controller measures lag from it.
     pub copied_up_to_ms: Option<i64>,
 }
 
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Mirror {
     pub link: Arc<str>,
     /// The source's cluster id. A later link of the same name continues the mirror only from that cluster.
@@ -96,10 +112,14 @@ pub struct SourceEpoch {
 pub enum Phase {
     Following,
     /// Writes get a retriable error, and copying goes on. The controller resumes the mirror after `until_ms`.
-    Promoting { until_ms: i64 },
+    Promoting {
+        until_ms: i64,
+    },
     Stopped(Stop),
     /// Each partition discards its records from the given offset on. Copying has stopped.
-    Resyncing { from: OrdMap<i32, Offset> },
+    Resyncing {
+        from: OrdMap<i32, Offset>,
+    },
     /// Copying has stopped, and the leaders abort the open transactions.
     FailingOver,
     /// At `ends`, by partition, the replicas forget the source's producers.
@@ -141,14 +161,25 @@ pub enum Request {
         random: u64,
     },
     /// Its mirrors stay, and take no writes until they fail over.
-    Delete { name: Arc<str> },
-    SetPaused { name: Arc<str>, is_paused: bool },
+    Delete {
+        name: Arc<str>,
+    },
+    SetPaused {
+        name: Arc<str>,
+        is_paused: bool,
+    },
     /// Refused if the link has another one.
-    PinSource { link: u64, source_id: Arc<str> },
+    PinSource {
+        link: u64,
+        source_id: Arc<str>,
+    },
     /// Creates a topic as a mirror. Refused if a topic has the name.
     CreateMirror(Box<NewMirror>),
-    /// Adds partitions to a mirror that follows. No other command may.
-    GrowMirror { topic: TopicId, partitions: i32 },
+    /// Adds partitions to a mirror that follows, up to this total. No other command may.
+    GrowMirror {
+        topic: TopicId,
+        partitions: i32,
+    },
     /// Moves all named mirrors, or none.
     Move(Vec<Move>),
     MoveVhosts {
@@ -157,8 +188,20 @@ pub enum Request {
     },
     /// A leader logs a new epoch of the source before it appends that epoch's first batch. A former leader's note is skipped.
     NoteEpochs(Vec<EpochNote>),
-    ReleaseGroups { link: u64, groups: Vec<Arc<str>> },
-    NoteProgress { link: u64, copied_up_to_ms: i64 },
+    ReleaseGroups {
+        link: u64,
+        groups: Vec<Arc<str>>,
+    },
+    /// Changes [`Link::copied_acls`].
+    NoteAcls {
+        link: u64,
+        added: Vec<crate::access::acl::Acl>,
+        removed: Vec<crate::access::acl::Acl>,
+    },
+    NoteProgress {
+        link: u64,
+        copied_up_to_ms: i64,
+    },
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -203,6 +246,31 @@ impl Links {
     /// The topic's mirror, unless the topic is promoted or never was one.
     pub fn mirror(&self, topic: TopicId) -> Option<&Arc<Mirror>> {
         let mirror = self.mirrors.get(&topic)?;
-        (!matches!(mirror.phase, Phase::Promoted { .. })).then_some(mirror)
+        (!mirror.phase.is_promoted()).then_some(mirror)
+    }
+
+    /// The mirrors of a link that are not promoted. The link may be deleted. It visits every mirror.
+    pub fn mirrors_of<'a>(
+        &'a self,
+        link: &'a str,
+    ) -> impl Iterator<Item = (&'a TopicId, &'a Arc<Mirror>)> {
+        let mirrors = self.mirrors.iter();
+        mirrors.filter(move |(_, mirror)| *mirror.link == *link && !mirror.phase.is_promoted())
+    }
+
+    /// The link with this [`Link::id`], and its name.
+    pub fn by_id(&self, id: u64) -> Option<(&Arc<str>, &Arc<Link>)> {
+        self.by_name.iter().find(|(_, link)| link.id == id)
+    }
+}
+
+impl Phase {
+    pub fn is_promoted(&self) -> bool {
+        matches!(self, Self::Promoted { .. })
+    }
+
+    /// Whether the mirror takes the source's batches.
+    pub fn is_copying(&self) -> bool {
+        matches!(self, Self::Following | Self::Promoting { .. })
     }
 }
