@@ -14,6 +14,7 @@ use crds::broker_cluster::{BrokerCluster, Tenant};
 use crds::consumer_group::ConsumerGroup;
 use crds::event_contract::EventContract;
 use crds::exchange::Exchange;
+use crds::link::Link;
 use crds::queue::Queue;
 use crds::restore::Restore;
 use crds::schema::Schema;
@@ -55,6 +56,7 @@ pub(crate) struct Resources {
     pub(crate) contracts: Watched<EventContract>,
     pub(crate) backups: Watched<Backup>,
     pub(crate) restores: Watched<Restore>,
+    pub(crate) links: Watched<Link>,
 }
 
 /// Follows all clusters for ever.

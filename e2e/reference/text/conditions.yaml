@@ -5,7 +5,7 @@
 Every kind:
   other_words: [Altered, BrokerCluster, Corrected, Created, Drifted, PartitionsAdded, Reconcile, Recreated, StatefulSet, "True"]
   introduction: >-
-    Every resource has `Ready`. All but `Backup` and `Restore` also have `Available`, `Degraded` and `Progressing`. These reasons can
+    Every resource has `Ready`. All but `Backup`, `Restore` and `Link` also have `Available`, `Degraded` and `Progressing`. These reasons can
     occur on each kind.
   Ready:
     Reconciling:
@@ -390,7 +390,7 @@ Every kind but BrokerCluster:
   other_words: [PartitionsAdded]
   introduction: >-
     These resources each declare one object in the brokers. See [Resources](../resources.md) and [Ownership](../ownership.md).
-    The later sections add the reasons of each kind. A `Backup` and a `Restore` share only the reasons of `Ready` about their cluster,
+    The later sections add the reasons of each kind. A `Backup`, a `Restore` and a `Link` share only the reasons of `Ready` about their cluster,
     their tenant, a pause and a deletion.
   Ready:
     meaning: The spec is applied.
@@ -400,6 +400,8 @@ Every kind but BrokerCluster:
       ClusterStopped:
         - The cluster is [stopped](../cluster.md#stopping-and-starting). The operator applies the spec when it starts.
         - Remove `spec.stopped` from the `BrokerCluster`.
+      ClusterIsStandby: The cluster is a [standby](../cluster.md#standby). The operator applies the spec when it has taken over.
+      ClusterHandedOver: The cluster has handed over to its standby, or is doing so.
     Reconciling:
       ClusterNotFound:
         - The `BrokerCluster` does not exist.
@@ -770,3 +772,51 @@ Restore:
         - If the new object is missing, delete the resource and create it again.
   # A static of this kind has the name of the BrokerCluster's constant.
   other_words: [Starting]
+
+Link:
+  introduction: See [Links](../resources.md#links).
+  Ready:
+    "True":
+      Following: The link copies all that it selects. `status.lagSeconds` has the lag.
+      LinkPaused: "`spec.paused` is true."
+      Promoted: Every topic or virtual host is cut over. The resource can be deleted.
+    Reconciling:
+      Copying: The first copy is not complete. `status.percent` has the progress.
+      PartlyCopied:
+        - A part is not being copied, such as a topic whose name is taken here.
+        - See `status.findings`.
+      SourceUnreachable:
+        - The source does not answer, refuses the login, or is not allowed.
+        - See the [runbook](../runbooks/link-unreachable.md).
+      NeedsCredentials: The brokers cannot open the stored credentials, as after a restore. The operator sends the Secret again.
+      NotObserved: The controller does not tell the state of the link.
+      Promoting: A promotion is under way.
+      FailingOver: A fail-over is under way.
+      CutOverRefused:
+        - The last promotion or fail-over has failed. The message has the first cause, and the time of the next attempt.
+        - Correct the causes in `status.cutOver.findings`. After an edit of the spec, the next attempt starts at once.
+    Stalled:
+      CopyingStopped:
+        - A topic or a virtual host has stopped.
+        - See the [runbook](../runbooks/link-stopped.md).
+      NoMatch:
+        - A pattern of `spec.promote` or `spec.failOver` selects nothing. It acts as soon as it does.
+        - Correct or remove the pattern.
+      PromotionPaused:
+        - "`spec.promote` waits, because the link is paused."
+        - Set `spec.paused` to `false`.
+      SecretNotFound:
+        - The Secret does not exist. The brokers keep the earlier spec and credentials.
+        - Create the Secret.
+      InvalidSecret:
+        - The Secret is empty, or has a value that is not text.
+        - Correct the Secret.
+      Refused:
+        - The brokers refuse the spec or a key of the Secret. The message quotes them.
+        - Correct it.
+      OtherNamespace:
+        - The cluster is in another namespace.
+        - Create the resource in the cluster's namespace.
+      TenantNotAllowed:
+        - The cluster lists its own namespace as a tenant.
+        - Create the link with `millrace link create`, as an administrator.

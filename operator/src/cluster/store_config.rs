@@ -163,6 +163,8 @@ pub(crate) fn properties(
         );
         set(prefix, "backup", restore.backup.clone());
         set(prefix, "timeline", restore.timeline.clone());
+        let follows = restore.follow.filter(|is_on| *is_on);
+        set(prefix, "follow", follows.map(|is_on| is_on.to_string()));
     }
     properties
 }
