@@ -27,6 +27,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::Config;
 use advertising::Advertising;
+pub use links::check_link;
 use serving::Serving;
 pub use sockets::Sockets;
 
@@ -36,6 +37,7 @@ mod capacity;
 mod directory;
 mod identity;
 mod life;
+mod links;
 mod metrics;
 mod peer_tls;
 mod reconfigure;

@@ -76,6 +76,19 @@ descriptions:
     Restores a topic or a queue under a new name, once for each id. `?dry_run=true` only returns the plan. Answers 409 if the new name
     is taken, and 404 if the point lacks the object.
   DELETE /v1/restores/{id}: Cancels a running restore, and removes what it has written.
+  GET /v1/links: The links, each with its status. A deleted link is listed without a source while it has mirrors that are not promoted.
+  GET /v1/links/{name}: One link with its status. No answer contains credentials.
+  PUT /v1/links/{name}: >-
+    Creates or changes a link. Without `credentials` the stored ones stay, and a change of an address is refused. Empty
+    `credentials` remove them.
+  DELETE /v1/links/{name}: Deletes a link and its credentials. It promotes nothing and deletes no data.
+  POST /v1/links/{name}/check: Connects to the source of a spec, and lists all that would not move. It changes nothing, and the link need not exist.
+  POST /v1/links/{name}/pause: Stops the link's copying until it is resumed.
+  POST /v1/links/{name}/resume: Lets a paused link go on.
+  POST /v1/links/{name}/verify: Compares the selected topics or virtual hosts with the source. It changes nothing.
+  POST /v1/links/{name}/promote: Ends the link for the selected topics or virtual hosts if both sides agree. Otherwise the report names the differences.
+  POST /v1/links/{name}/fail-over: Ends the link for the selected topics or virtual hosts without the source, and reports what may be missing.
+  POST /v1/links/{name}/resync: Lets stopped mirrors follow again. It discards their records that the source does not have.
   GET /v1/rebalance: The latest rebalance, the moves that are left, and the cordoned brokers.
   POST /v1/rebalance: Starts a rebalance and returns its plan. The body can ask for a dry run.
   DELETE /v1/rebalance: Cancels the rebalance.

@@ -62,7 +62,8 @@ impl Role {
                 ..,
             ] => (Self::Monitoring, Self::Administrator),
             ["v1", "backup" | "ledgers" | "dead-letters"]
-            | ["v1", "backups", _]
+            | ["v1", "backups" | "links", _]
+            | ["v1", "links"]
             | ["v1", "restore" | "restores", ..]
             | ["v1", "dead-letters", "queues"]
             | ["v1", "ledgers", _]

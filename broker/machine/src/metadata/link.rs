@@ -173,6 +173,11 @@ pub enum Request {
         link: u64,
         source_id: Arc<str>,
     },
+    /// Has a RabbitMQ link follow another cluster. Refused for a Kafka link, whose mirrors have pins of their own.
+    RepinSource {
+        link: u64,
+        source_id: Arc<str>,
+    },
     /// Creates a topic as a mirror. Refused if a topic has the name.
     CreateMirror(Box<NewMirror>),
     /// Adds partitions to a mirror that follows, up to this total. No other command may.

@@ -37,6 +37,7 @@ pub(in crate::metadata) fn carry_out(
             Arc::make_mut(link.ok_or_else(|| missing(&name))?).is_paused = is_paused;
         }
         Request::PinSource { link, source_id } => change(image, link, |of| pin(of, source_id))?,
+        Request::RepinSource { link, source_id } => change(image, link, |of| repin(of, source_id))?,
         Request::GrowMirror { topic, partitions } => mirrors::grow(image, topic, partitions)?,
         Request::Move(moves) => super::phases::move_all(image, moves)?,
         Request::MoveVhosts { link, vhosts } => change(image, link, |of| move_vhosts(of, vhosts))?,
@@ -193,6 +194,16 @@ fn pin(link: &mut Link, source_id: Arc<str>) -> Result<(), Refusal> {
             Ok(())
         }
     }
+}
+
+fn repin(link: &mut Link, source_id: Arc<str>) -> Result<(), Refusal> {
+    if link.definition.kind != Kind::Rabbit {
+        return Err(Refusal::InvalidArgument(
+            "a Kafka link changes its source in the resync of a mirror".to_owned(),
+        ));
+    }
+    (link.source_id, link.copied_up_to_ms) = (None, None);
+    pin(link, source_id)
 }
 
 pub(super) fn check_source_id(source_id: &str) -> Result<(), Refusal> {
