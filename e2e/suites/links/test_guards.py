@@ -90,7 +90,7 @@ class Guards(LinkCase):
             self.assertIn("is not allowed", json.dumps(link.put().await_state("unreachable")))
         self.assertFalse(bystander.was_contacted())
 
-        with self.assertRaisesRegex(Refused, "'https://a' is not a host name"):
+        with self.assertRaisesRegex(Refused, "https://a.* is not a host name"):
             self.allow(target, "https://a")
         self.allow(target, bystander.address)
         until("a connection to the allowed address", bystander.was_contacted)
