@@ -27,7 +27,7 @@ pub use access_status::{
     Rotation, RotationPhase,
 };
 pub use backup::{
-    BACKUP_HEALTHY, Backup, BackupStatus, CONFIRM_STORE_CHANGE, HANDED_OVER, ObjectStore,
+    BACKUP_HEALTHY, Backup, BackupStatus, CONFIRM_STORE_CHANGE, HANDED_OVER, ObjectStore, Order,
     RESTORE_HELD, RESTORED, Restore, RestorePhase, RestoreStatus, SELF_CONTAINED, STANDBY,
     TIERING_HEALTHY, TakeOver,
 };
@@ -83,9 +83,9 @@ pub const CERTIFICATES_HEALTHY: &str = "CertificatesHealthy";
     validation = Rule::new("!quantity(string(self.spec.storage.size)).isLessThan(quantity(string(oldSelf.spec.storage.size))) || (has(oldSelf.status) && has(oldSelf.status.storage) && !quantity(string(self.spec.storage.size)).isLessThan(quantity(string(oldSelf.status.storage.size))))")
         .field_path(".spec.storage.size")
         .message("storage.size cannot shrink, because Kubernetes cannot shrink a volume: keep at least status.storage.size"),
-    validation = Rule::new("!has(self.spec.restore) || (has(oldSelf.spec.restore) && self.spec.restore == oldSelf.spec.restore) || ((has(oldSelf.status) && has(oldSelf.status.restore)) ? oldSelf.status.restore.phase in ['Preparing', 'Copying'] : has(oldSelf.spec.restore))")
+    validation = Rule::new("!has(self.spec.restore) || (has(oldSelf.spec.restore) && self.spec.restore == oldSelf.spec.restore) || ((has(oldSelf.status) && has(oldSelf.status.restore)) ? oldSelf.status.restore.phase in ['Preparing', 'Copying'] : has(oldSelf.spec.restore)) || (has(self.spec.restore.follow) && self.spec.restore.follow && !has(self.spec.takeOver) && ((has(self.spec.handOver) && self.spec.handOver) || (has(self.spec.restore.discard) && self.spec.restore.discard)))")
         .field_path(".spec.restore")
-        .message("restore is only for a new cluster, and cannot change once that serves: create another BrokerCluster, or use a Restore"),
+        .message("restore is only for a new cluster, and cannot change once that serves: create another BrokerCluster, or use a Restore. To become a standby, a cluster needs restore.follow, either handOver or restore.discard, and no takeOver"),
     validation = Rule::new("has(self.spec.restore) || !has(oldSelf.spec.restore) || !has(oldSelf.status) || !has(oldSelf.status.restore) || oldSelf.status.restore.phase != 'Following'")
         .field_path(".spec.restore")
         .message("a standby needs restore: set takeOver first, and remove both once the cluster has taken over"),
@@ -162,6 +162,8 @@ pub const CERTIFICATES_HEALTHY: &str = "CertificatesHealthy";
         .message("backup needs objectStore").field_path(".backup"),
     validation = Rule::new("!has(self.takeOver) || (has(self.restore) && has(self.restore.follow) && self.restore.follow)")
         .message("takeOver is for a standby, which has restore.follow").field_path(".takeOver"),
+    validation = Rule::new("!has(self.takeOver) || !has(self.handOver) || !self.handOver")
+        .message("takeOver and handOver contradict each other: remove the earlier one").field_path(".takeOver"),
     validation = Rule::new("!has(self.handOver) || !self.handOver || has(self.backup)")
         .message("handOver needs backup, which the standby follows").field_path(".handOver"),
     validation = Rule::new(lacks_when("has(self.links)", "config", &["millrace.links.allow"]))
@@ -286,6 +288,7 @@ pub struct BrokerClusterSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub backup: Option<Backup>,
     /// Starts a new cluster from a backup. It can be corrected until the cluster serves, and may stay afterwards.
+    /// With follow it makes a standby, also of a cluster that has handed over.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restore: Option<Restore>,
     /// Makes a standby serve, which cannot be undone. Promote waits until the primary has handed over, and loses nothing.

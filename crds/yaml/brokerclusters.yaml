@@ -1031,15 +1031,20 @@ spec:
                     type: object
                 type: object
               restore:
-                description: >-
-                  Starts a new cluster from a backup. It can be corrected until the cluster
-                  serves, and may stay afterwards.
+                description: |-
+                  Starts a new cluster from a backup. It can be corrected until the cluster serves, and may stay afterwards.
+                  With follow it makes a standby, also of a cluster that has handed over.
                 properties:
                   backup:
                     description: A named backup.
                     maxLength: 253
                     pattern: ^[a-zA-Z0-9._-]+$
                     type: string
+                  discard:
+                    description: >-
+                      With true, a cluster that has served becomes a standby without a handover. The
+                      data that its own backup lacks are lost.
+                    type: boolean
                   follow:
                     description: "With true, the cluster is a standby: it applies each new point until spec.takeOver is set."
                     type: boolean
@@ -1126,6 +1131,8 @@ spec:
                   rule: "!has(self.time) || !has(self.backup)"
                 - message: "a standby follows the newest point: remove restore.time and restore.backup"
                   rule: "!has(self.follow) || !self.follow || !(has(self.time) || has(self.backup))"
+                - message: restore.discard needs restore.follow
+                  rule: "!has(self.discard) || !self.discard || (has(self.follow) && self.follow)"
               security:
                 description: |-
                   TLS, logins and ACLs for all clients, and an audit log. An empty block secures everything.
@@ -3592,6 +3599,9 @@ spec:
             - fieldPath: .takeOver
               message: takeOver is for a standby, which has restore.follow
               rule: "!has(self.takeOver) || (has(self.restore) && has(self.restore.follow) && self.restore.follow)"
+            - fieldPath: .takeOver
+              message: "takeOver and handOver contradict each other: remove the earlier one"
+              rule: "!has(self.takeOver) || !has(self.handOver) || !self.handOver"
             - fieldPath: .handOver
               message: handOver needs backup, which the standby follows
               rule: "!has(self.handOver) || !self.handOver || has(self.backup)"
@@ -4245,6 +4255,15 @@ spec:
               selector:
                 description: Selector of the brokers' pods, for /scale.
                 type: string
+              spentOrder:
+                description: >-
+                  The field of the spec that has changed the cluster's role. It acts again only
+                  after it was removed.
+                enum:
+                - TakeOver
+                - HandOver
+                - null
+                type: string
               stop:
                 description: The effect of spec.stopped. Absent while the cluster runs.
                 properties:
@@ -4325,8 +4344,8 @@ spec:
           message: "storage.size cannot shrink, because Kubernetes cannot shrink a volume: keep at least status.storage.size"
           rule: "!quantity(string(self.spec.storage.size)).isLessThan(quantity(string(oldSelf.spec.storage.size))) || (has(oldSelf.status) && has(oldSelf.status.storage) && !quantity(string(self.spec.storage.size)).isLessThan(quantity(string(oldSelf.status.storage.size))))"
         - fieldPath: .spec.restore
-          message: "restore is only for a new cluster, and cannot change once that serves: create another BrokerCluster, or use a Restore"
-          rule: "!has(self.spec.restore) || (has(oldSelf.spec.restore) && self.spec.restore == oldSelf.spec.restore) || ((has(oldSelf.status) && has(oldSelf.status.restore)) ? oldSelf.status.restore.phase in ['Preparing', 'Copying'] : has(oldSelf.spec.restore))"
+          message: "restore is only for a new cluster, and cannot change once that serves: create another BrokerCluster, or use a Restore. To become a standby, a cluster needs restore.follow, either handOver or restore.discard, and no takeOver"
+          rule: "!has(self.spec.restore) || (has(oldSelf.spec.restore) && self.spec.restore == oldSelf.spec.restore) || ((has(oldSelf.status) && has(oldSelf.status.restore)) ? oldSelf.status.restore.phase in ['Preparing', 'Copying'] : has(oldSelf.spec.restore)) || (has(self.spec.restore.follow) && self.spec.restore.follow && !has(self.spec.takeOver) && ((has(self.spec.handOver) && self.spec.handOver) || (has(self.spec.restore.discard) && self.spec.restore.discard)))"
         - fieldPath: .spec.restore
           message: "a standby needs restore: set takeOver first, and remove both once the cluster has taken over"
           rule: >-
@@ -5092,6 +5111,8 @@ spec:
                     maxLength: 253
                     pattern: ^[a-zA-Z0-9._-]+$
                     type: string
+                  discard:
+                    type: boolean
                   follow:
                     type: boolean
                   from:
@@ -5159,6 +5180,8 @@ spec:
                   rule: "!has(self.time) || !has(self.backup)"
                 - message: "a standby follows the newest point: remove restore.time and restore.backup"
                   rule: "!has(self.follow) || !self.follow || !(has(self.time) || has(self.backup))"
+                - message: restore.discard needs restore.follow
+                  rule: "!has(self.discard) || !self.discard || (has(self.follow) && self.follow)"
               security:
                 properties:
                   certificate:
@@ -6582,6 +6605,9 @@ spec:
             - fieldPath: .takeOver
               message: takeOver is for a standby, which has restore.follow
               rule: "!has(self.takeOver) || (has(self.restore) && has(self.restore.follow) && self.restore.follow)"
+            - fieldPath: .takeOver
+              message: "takeOver and handOver contradict each other: remove the earlier one"
+              rule: "!has(self.takeOver) || !has(self.handOver) || !self.handOver"
             - fieldPath: .handOver
               message: handOver needs backup, which the standby follows
               rule: "!has(self.handOver) || !self.handOver || has(self.backup)"
@@ -7075,6 +7101,12 @@ spec:
                 type: object
               selector:
                 type: string
+              spentOrder:
+                enum:
+                - TakeOver
+                - HandOver
+                - null
+                type: string
               stop:
                 properties:
                   phase:
@@ -7139,8 +7171,8 @@ spec:
           message: "storage.size cannot shrink, because Kubernetes cannot shrink a volume: keep at least status.storage.size"
           rule: "!quantity(string(self.spec.storage.size)).isLessThan(quantity(string(oldSelf.spec.storage.size))) || (has(oldSelf.status) && has(oldSelf.status.storage) && !quantity(string(self.spec.storage.size)).isLessThan(quantity(string(oldSelf.status.storage.size))))"
         - fieldPath: .spec.restore
-          message: "restore is only for a new cluster, and cannot change once that serves: create another BrokerCluster, or use a Restore"
-          rule: "!has(self.spec.restore) || (has(oldSelf.spec.restore) && self.spec.restore == oldSelf.spec.restore) || ((has(oldSelf.status) && has(oldSelf.status.restore)) ? oldSelf.status.restore.phase in ['Preparing', 'Copying'] : has(oldSelf.spec.restore))"
+          message: "restore is only for a new cluster, and cannot change once that serves: create another BrokerCluster, or use a Restore. To become a standby, a cluster needs restore.follow, either handOver or restore.discard, and no takeOver"
+          rule: "!has(self.spec.restore) || (has(oldSelf.spec.restore) && self.spec.restore == oldSelf.spec.restore) || ((has(oldSelf.status) && has(oldSelf.status.restore)) ? oldSelf.status.restore.phase in ['Preparing', 'Copying'] : has(oldSelf.spec.restore)) || (has(self.spec.restore.follow) && self.spec.restore.follow && !has(self.spec.takeOver) && ((has(self.spec.handOver) && self.spec.handOver) || (has(self.spec.restore.discard) && self.spec.restore.discard)))"
         - fieldPath: .spec.restore
           message: "a standby needs restore: set takeOver first, and remove both once the cluster has taken over"
           rule: >-

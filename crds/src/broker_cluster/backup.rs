@@ -103,7 +103,9 @@ pub struct Backup {
     validation = Rule::new("!has(self.time) || !has(self.backup)")
         .message("give restore.time or restore.backup, not both"),
     validation = Rule::new("!has(self.follow) || !self.follow || !(has(self.time) || has(self.backup))")
-        .message("a standby follows the newest point: remove restore.time and restore.backup")
+        .message("a standby follows the newest point: remove restore.time and restore.backup"),
+    validation = Rule::new("!has(self.discard) || !self.discard || (has(self.follow) && self.follow)")
+        .message("restore.discard needs restore.follow")
 )]
 #[serde(rename_all = "camelCase")]
 pub struct Restore {
@@ -126,12 +128,21 @@ pub struct Restore {
     /// With true, the cluster is a standby: it applies each new point until spec.takeOver is set.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub follow: Option<bool>,
+    /// With true, a cluster that has served becomes a standby without a handover. The data that its own backup lacks are lost.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub discard: Option<bool>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum TakeOver {
     Promote,
     FailOver,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub enum Order {
+    TakeOver,
+    HandOver,
 }
 
 /// The window of the backup. While the backup is healthy, the times are up to 5 minutes old.

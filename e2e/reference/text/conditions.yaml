@@ -46,6 +46,7 @@ BrokerCluster:
     meaning: The spec is in effect, and every broker is ready. A rebalance does not change it.
     "True":
       BrokersReady: All brokers are ready.
+      Following: The cluster is a [standby](../cluster.md#standby) without a problem. It serves no client.
       UpgradePending: All brokers are ready. They get the operator's image [in their window and turn](../upgrades.md#one-cluster-at-a-time).
       UpdatePaused:
         - Brokers need a restart, and the roll is paused or waits for an approval.
@@ -54,6 +55,9 @@ BrokerCluster:
       Stopped:
         - The cluster is [stopped](../cluster.md#stopping-and-starting), and keeps its volumes.
         - Remove `spec.stopped` to start it.
+      HandedOver:
+        - The cluster has handed over to its standby, and serves no client.
+        - Make it a [standby](../cluster.md#standby). If no standby has taken over, `spec.handOver` with `false` opens it again.
     True or Reconciling:
       Paused:
         - The cluster is paused, and changes of the spec are not applied. A cluster that has no brokers yet is not ready.
@@ -76,6 +80,18 @@ BrokerCluster:
       RestoreBlocked:
         - The restore does not advance. The message has the cause.
         - Correct `spec.restore` or its Secret.
+      NotFollowing: &not-following
+        - The standby has a problem. The message has it.
+        - See the [runbook](../runbooks/standby-lagging.md).
+      AwaitingHandover:
+        - "`spec.takeOver` is `Promote`, and the standby does not have the last point of its primary."
+        - Set `spec.handOver` of the primary to `true`. If the primary is lost, use `FailOver`.
+      TakingOver: The standby starts to serve.
+      HandingOver: The cluster closes to its clients, and takes its last point.
+      Reopening: The handover is cancelled, and the cluster opens again.
+      FailingBack: &failing-back
+        - The cluster has served, and keeps its data until it finds the backup of the cluster that took over from it.
+        - Promote the standby, or correct the cause in the message.
       AwaitingSelfContained:
         - "`spec.restore` was removed, and tiered partitions still read its store. The brokers keep that store meanwhile."
         - See `SelfContained`.
@@ -101,6 +117,12 @@ BrokerCluster:
         - Check its Services and the load balancer.
       Advertising: The certificates and the brokers get new external addresses.
     Stalled:
+      HandoverRefused:
+        - The brokers refuse `spec.handOver`. The message quotes them.
+        - Correct the cause, or remove the field.
+      OrderSpent:
+        - "`spec.takeOver` is left from an earlier takeover, and the cluster is a standby again."
+        - Remove the field.
       StoreInUse:
         - "`spec.objectStore` was removed, or has another `url` or `endpoint`, while partitions are tiered. The brokers keep their store."
         - Undo the change, or see [Leaving a store](../backup.md#leaving-a-store).
@@ -186,6 +208,7 @@ BrokerCluster:
     "False":
       Starting: No broker has been created yet.
       Stopped: "`spec.stopped` is true."
+      Standby: The cluster is a standby.
       NoBrokerReady:
         - No broker is ready.
         - See `Ready`.
@@ -299,6 +322,7 @@ BrokerCluster:
       Restored: The cluster serves the restored data.
     "False":
       Restoring: The brokers lay out the data. The message has the progress.
+      Following: The cluster is a standby.
       RestoreBlocked:
         - The restore does not advance. The message has the cause.
         - Correct `spec.restore` or its Secret.
@@ -310,6 +334,26 @@ BrokerCluster:
         - See `Ready`.
     Unknown:
       NotObserved: No broker tells of a restore.
+  Standby:
+    meaning: Present only with `spec.restore.follow`. See [Standby](../cluster.md#standby).
+    "True":
+      Following: The cluster applies each new point of its primary. `status.restore.lagSeconds` has the lag.
+      NotFollowing: *not-following
+    "False":
+      NotRestored: The cluster has not applied its first point.
+      TookOver: The cluster has taken over, and does not follow.
+      FailingBack: *failing-back
+    Unknown:
+      NotObserved: No broker tells of the standby.
+  HandedOver:
+    meaning: Present only from the start of a handover until the cluster opens again or is a standby.
+    "True":
+      HandedOver: The store has the cluster's last point, so its standby can be promoted.
+    "False":
+      HandingOver: The cluster closes to its clients, and takes its last point.
+      Reopening: The handover is cancelled, and the cluster opens again.
+    Unknown:
+      NotObserved: No broker tells of the handover.
   SelfContained:
     meaning: >-
       Present for a restored cluster, and while tiered partitions read an earlier timeline. It does not change `Ready`. Keep the objects

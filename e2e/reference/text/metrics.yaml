@@ -41,6 +41,7 @@ descriptions:
   millrace_link_stopped: Topics or virtual hosts of the link that have stopped.
   millrace_link_unreachable: 1 while the link cannot reach its source, or lacks its credentials.
   millrace_logins_failed_total: Logins that were refused.
+  millrace_standby_lag_seconds: The age of the newest point that a standby has applied. Only a standby reports it.
   millrace_backup_collided: 1 while a copy of this cluster writes to its timeline.
   millrace_backup_cuts_total: Times that this broker held its writes for a point.
   millrace_backup_cuts_voided_total: Holds that this broker ended itself, because the controller was late.

@@ -76,14 +76,17 @@ fn steadied(before: Option<RestoreStatus>, seen: RestoreStatus, now: Timestamp) 
 /// Runs after the brokers' state is summed up. A cluster with `spec.restore` is not ready without the restored data.
 pub(super) fn report(pass: &mut Pass<'_>, view: &View) {
     let is_asked = pass.object.spec.restore.is_some();
+    // `standby` reports a cluster that waits for its failback.
+    let fails_back = super::standby::follows(pass.object) && !is_under_way(&pass.status);
     let problem = view.restore.as_ref().and_then(|of| of.problem.as_deref());
+    let problem = problem.filter(|_| !fails_back);
     let unsupported = unsupported(view).filter(|_| is_asked);
     if let Some(status) = &pass.status.restore {
         pass.findings.extend(findings(status, problem));
         let (reason, message) = describe(status, problem);
         if pending(view).is_some() {
             pass.state = Some(Summary::Reconciling { reason, message });
-        } else if is_asked && status.phase == RestorePhase::Ignored {
+        } else if is_asked && !fails_back && status.phase == RestorePhase::Ignored {
             let message = format!(
                 "{message}; remove spec.restore to keep that data, or restore into a BrokerCluster with another name"
             );
@@ -129,12 +132,16 @@ pub(super) fn adjust(pod: &mut roller::Pod, real: &Pod, view: &View, deployed: &
     let has_other_keys = files.is_some_and(|(own, wanted)| {
         store_config::restore_keys(&own) != store_config::restore_keys(&wanted)
     });
-    let is_standby = restore.phase == admin::RestorePhase::Following;
-    if !pod.ready && (has_other_keys || restore.problem.is_some() || is_standby) {
+    if is_following(view) || (!pod.ready && (has_other_keys || restore.problem.is_some())) {
         pod.started = false;
     } else {
         pod.target.clone_from(&deployed.target);
     }
+}
+
+/// The pods of a standby are ready, although no broker describes the cluster.
+pub(super) fn is_following(view: &View) -> bool {
+    pending(view).is_some_and(|of| of.phase == admin::RestorePhase::Following)
 }
 
 /// The restore, if this reconcile has seen that it holds the brokers back.

@@ -1,78 +1,110 @@
 //! `spec.takeOver` of a standby, and `spec.handOver` of its primary. The brokers take each order any number of times.
 
 use api::admin::{self, Handover, HandoverPhase};
-use crds::broker_cluster::{HANDED_OVER, RestorePhase, STANDBY, TakeOver};
-use crds::condition::{Finding, Summary};
+use crds::broker_cluster::{
+    BrokerCluster, BrokerClusterSpec, HANDED_OVER, Order, RestorePhase, STANDBY, TakeOver,
+};
+use crds::condition::{AVAILABLE, Finding, Summary};
 use kube::ResourceExt;
 
 use super::pass::Pass;
+use super::restore;
 use super::view::View;
 use crate::declared::Cause;
 use crate::desk::Note;
 use crate::error::{Doing, Error};
 use crate::plan::is_refusal;
 
+const FOLLOWING: &str = "Following";
+const NOT_FOLLOWING: &str = "NotFollowing";
+const FAILING_BACK: &str = "FailingBack";
+
+pub(super) fn follows(cluster: &BrokerCluster) -> bool {
+    let restore = cluster.spec.restore.as_ref();
+    restore.is_some_and(|restore| restore.follow == Some(true))
+}
+
 /// Runs after the restore's report, and replaces the state of a cluster that is not meant to serve.
 pub(super) async fn step(pass: &mut Pass<'_>, view: &View) {
-    report(pass, view);
-    let ordered = take_over(pass, view).await;
-    pass.attempt(ordered);
-    let ordered = hand_over(pass, view).await;
-    let answer = pass.attempt(ordered).flatten();
-    match answer.as_ref().or(view.handover.as_ref()) {
-        Some(seen) => report_handover(pass, seen),
-        None => keep_handover(pass),
+    let phase = pass.status.restore.as_ref().map(|of| of.phase);
+    pass.status.spent_order = spent(&pass.object.spec, phase, pass.status.spent_order);
+    if !restore::is_under_way(&pass.status) {
+        let ordered = hand_over(pass, view).await;
+        let answer = pass.attempt(ordered).flatten();
+        match answer.as_ref().or(view.handover.as_ref()) {
+            Some(seen) => report_handover(pass, seen),
+            None => keep_handover(pass),
+        }
+    }
+    if follows(pass.object) {
+        report(pass, view, phase);
+        let ordered = take_over(pass, view).await;
+        pass.attempt(ordered);
     }
 }
 
-fn report(pass: &mut Pass<'_>, view: &View) {
-    let restore = pass.object.spec.restore.as_ref();
-    if restore.is_none_or(|of| of.follow != Some(true)) {
-        return;
-    }
-    let phase = pass.status.restore.as_ref().map(|of| of.phase);
+/// A forgotten order must not act again after the roles were changed by the command line. Both clusters could then serve.
+fn spent(
+    spec: &BrokerClusterSpec,
+    phase: Option<RestorePhase>,
+    was: Option<Order>,
+) -> Option<Order> {
+    let (order, is_done) = match (spec.take_over, spec.hand_over) {
+        (Some(_), _) => (
+            Order::TakeOver,
+            matches!(phase, Some(RestorePhase::Held | RestorePhase::Finished)),
+        ),
+        (None, Some(true)) => (Order::HandOver, phase == Some(RestorePhase::Following)),
+        (None, _) => return None,
+    };
+    (is_done || was == Some(order)).then_some(order)
+}
+
+fn report(pass: &mut Pass<'_>, view: &View, phase: Option<RestorePhase>) {
     let problem = view.restore.as_ref().map(|of| of.problem.as_deref());
     let (holds, cause) = standby(phase, problem);
     pass.findings.push(cause.finding(STANDBY, holds));
     if phase == Some(RestorePhase::Following) {
-        let Cause { reason, message } = cause;
-        pass.state = Some(match problem {
-            Some(None) => Summary::Ready { reason, message },
-            _ => Summary::Reconciling { reason, message },
-        });
+        let closed = Cause::new(STANDBY, "a standby serves no client");
+        pass.findings.retain(|finding| finding.kind != AVAILABLE);
+        pass.findings.push(closed.finding(AVAILABLE, Some(false)));
+    }
+    let Cause { reason, message } = cause;
+    match reason {
+        FOLLOWING => pass.state = Some(Summary::Ready { reason, message }),
+        NOT_FOLLOWING | FAILING_BACK => pass.state = Some(Summary::Reconciling { reason, message }),
+        _ => {}
     }
 }
 
 /// `problem` is absent if no broker has answered.
 fn standby(phase: Option<RestorePhase>, problem: Option<Option<&str>>) -> (Option<bool>, Cause) {
-    let (holds, reason, message) = match (phase, problem) {
-        (Some(RestorePhase::Held | RestorePhase::Finished), _) => (
-            Some(false),
-            "TookOver",
-            "the cluster serves, and follows no more".to_owned(),
-        ),
-        (None, _) | (_, None) => (
-            None,
-            "NotObserved",
-            "no broker tells of the standby".to_owned(),
-        ),
-        (Some(RestorePhase::Following), Some(None)) => (
-            Some(true),
-            "Following",
-            "the cluster is a standby, and serves no client; status.restore has its lag".to_owned(),
-        ),
-        (Some(RestorePhase::Following), Some(Some(problem))) => (
-            Some(true),
-            "NotFollowing",
-            format!("the standby falls behind; {problem}"),
-        ),
-        (Some(_), Some(_)) => (
-            Some(false),
-            "NotRestored",
-            "the cluster has no point of its primary; see the condition Restored".to_owned(),
-        ),
-    };
-    (holds, Cause::new(reason, message))
+    use RestorePhase::{Copying, Finished, Following, Held, Ignored, Preparing};
+    let told = |holds, reason, message: &str| (holds, Cause::new(reason, message));
+    match (phase, problem) {
+        (None, _) | (_, None) => told(None, "NotObserved", "no broker tells of the standby"),
+        (Some(Following), Some(None)) => {
+            let message = "the cluster is a standby, and status.restore has its lag";
+            told(Some(true), FOLLOWING, message)
+        }
+        (Some(Following), Some(Some(problem))) => {
+            let message = format!("the standby has a problem: {problem}");
+            told(Some(true), NOT_FOLLOWING, &message)
+        }
+        (Some(Preparing | Copying), Some(_)) => {
+            let message = "the cluster has no point of its primary yet; see the condition Restored";
+            told(Some(false), "NotRestored", message)
+        }
+        (Some(Held | Finished), Some(None)) => {
+            told(Some(false), "TookOver", "the cluster does not follow")
+        }
+        (Some(Held | Finished | Ignored), Some(problem)) => {
+            let problem = problem.map(|problem| format!(": {problem}"));
+            let problem = problem.unwrap_or_default();
+            let message = format!("the cluster is not a standby yet{problem}");
+            told(Some(false), FAILING_BACK, &message)
+        }
+    }
 }
 
 async fn take_over(pass: &mut Pass<'_>, view: &View) -> Result<(), Error> {
@@ -81,6 +113,12 @@ async fn take_over(pass: &mut Pass<'_>, view: &View) -> Result<(), Error> {
     let Some(order) = pass.object.spec.take_over.filter(|_| is_due) else {
         return Ok(());
     };
+    if pass.status.spent_order == Some(Order::TakeOver) {
+        let message =
+            "spec.takeOver has acted before, and the cluster is a standby again: remove the field";
+        let (reason, message) = ("OrderSpent", message.to_owned());
+        return Err(Error::Stalled { reason, message });
+    }
     let namespace = pass.object.namespace().unwrap_or_default();
     let brokers = pass.desk.directory.admin(&namespace, &view.name)?;
     let answer = match order {
@@ -106,9 +144,9 @@ async fn take_over(pass: &mut Pass<'_>, view: &View) -> Result<(), Error> {
 
 /// Returns the brokers' answer, if they got an order.
 async fn hand_over(pass: &mut Pass<'_>, view: &View) -> Result<Option<Handover>, Error> {
-    let is_standby = super::restore::is_under_way(&pass.status);
+    let is_spent = pass.status.spent_order == Some(Order::HandOver);
     let wanted = pass.object.spec.hand_over;
-    let Some(wanted) = wanted.filter(|_| !pass.is_paused() && !is_standby) else {
+    let Some(wanted) = wanted.filter(|_| !pass.is_paused() && !is_spent) else {
         return Ok(None);
     };
     let is_closed = match view.handover.as_ref().map(|of| of.phase) {
@@ -158,7 +196,8 @@ fn report_handover(pass: &mut Pass<'_>, seen: &Handover) {
         .push(cause.finding(HANDED_OVER, Some(is_final)));
     pass.more |= !is_final;
     let Cause { reason, message } = cause;
-    pass.state = Some(match is_final {
+    let is_busy = pass.work.iter().any(|work| work.required);
+    pass.state = Some(match is_final && !is_busy {
         true => Summary::Stopped { reason, message },
         false => Summary::Reconciling { reason, message },
     });
@@ -179,6 +218,8 @@ fn keep_handover(pass: &mut Pass<'_>) {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
 
     #[test]
@@ -189,10 +230,53 @@ mod tests {
             (Following, Some(Some("no keys")), Some(true), "NotFollowing"),
             (Following, None, None, "NotObserved"),
             (Copying, Some(None), Some(false), "NotRestored"),
-            (Held, None, Some(false), "TookOver"),
+            (Held, Some(None), Some(false), "TookOver"),
+            (Held, Some(Some("no successor")), Some(false), "FailingBack"),
         ] {
             let (found, cause) = standby(Some(phase), problem);
             assert_eq!((found, cause.reason), (holds, reason));
+        }
+    }
+
+    #[test]
+    fn an_order_is_spent_from_the_change_of_role_until_it_is_removed() {
+        use Order::{HandOver, TakeOver};
+        use RestorePhase::{Following, Held};
+        for (field, value, phase, was, expected) in [
+            ("takeOver", json!("FailOver"), Following, None, None),
+            ("takeOver", json!("FailOver"), Held, None, Some(TakeOver)),
+            (
+                "takeOver",
+                json!("FailOver"),
+                Following,
+                Some(TakeOver),
+                Some(TakeOver),
+            ),
+            (
+                "takeOver",
+                json!("Promote"),
+                Following,
+                Some(HandOver),
+                None,
+            ),
+            ("handOver", json!(true), Held, Some(TakeOver), None),
+            ("handOver", json!(true), Following, None, Some(HandOver)),
+            (
+                "handOver",
+                json!(true),
+                Held,
+                Some(HandOver),
+                Some(HandOver),
+            ),
+            ("handOver", json!(false), Held, Some(HandOver), None),
+        ] {
+            let spec = json!({ "storage": { "size": "1Gi" }, field: value });
+            let spec = serde_json::from_value(spec).unwrap();
+            assert_eq!(
+                spent(&spec, Some(phase), was),
+                expected,
+                "{field} {phase:?}"
+            );
         }
     }
 }

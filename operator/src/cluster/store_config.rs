@@ -163,8 +163,13 @@ pub(crate) fn properties(
         );
         set(prefix, "backup", restore.backup.clone());
         set(prefix, "timeline", restore.timeline.clone());
-        let follows = restore.follow.filter(|is_on| *is_on);
-        set(prefix, "follow", follows.map(|is_on| is_on.to_string()));
+        for (suffix, flag) in [("follow", restore.follow), ("discard", restore.discard)] {
+            set(
+                prefix,
+                suffix,
+                (flag == Some(true)).then(|| "true".to_owned()),
+            );
+        }
     }
     properties
 }
