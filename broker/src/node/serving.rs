@@ -172,6 +172,7 @@ impl Serving {
         let (backups, backing_up) =
             broker_backup::Backups::start(backups, &telemetry, stop.clone());
         fronts.spawn(backing_up);
+        fronts.spawn(restores.run_handovers(backups.clone(), partitions.roster(), stop.clone()));
         if let Some(store) = backups.store() {
             let stores = (store.clone(), partitions.roster().remote().stores().clone());
             fronts.spawn(restores.run_jobs(stores, queues.clone(), stop.clone()));

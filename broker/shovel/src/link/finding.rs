@@ -24,7 +24,7 @@ pub(super) fn warning(reason: &str, subject: &str, message: impl AsRef<str>) -> 
     LinkFinding {
         reason: reason.to_owned(),
         subject: printable(subject),
-        message: printable(message.as_ref()),
+        message: sentence(message.as_ref()),
         is_blocking: false,
     }
 }
@@ -47,6 +47,18 @@ pub(super) fn blocks(findings: &[LinkFinding]) -> bool {
 pub(super) fn printable(text: &str) -> String {
     let shown = |c: char| if c.is_control() { '?' } else { c };
     text.chars().take(TEXT_CHARS_MAX).map(shown).collect()
+}
+
+/// Gives a text a capital and a full stop. The name of a field or a key at its start stays as it is.
+pub(super) fn sentence(text: &str) -> String {
+    let mut text = printable(text.trim_end_matches('.')) + ".";
+    let is_word = |first: &str| first.chars().all(char::is_alphabetic);
+    if text.split(' ').next().is_some_and(is_word)
+        && let Some(first) = text.get_mut(..1)
+    {
+        first.make_ascii_uppercase();
+    }
+    text
 }
 
 /// The subject of a finding about a queue.
@@ -79,7 +91,7 @@ pub(super) fn report(
     let is_ok = !blocks(&findings);
     LinkReport {
         is_ok,
-        message: if is_ok { done } else { refused }.to_owned(),
+        message: sentence(if is_ok { done } else { refused }),
         source: None,
         members: vhosts.iter().map(|vhost| printable(vhost)).collect(),
         findings: named(findings, REPORTED_MAX),

@@ -40,7 +40,7 @@ impl Links {
         let of = self.by_name(name);
         let status = of.map(|of| status(&of, &unobserved, &self.members(&of, &unobserved)));
         LinkStatus {
-            message: "the controller does not answer, so the progress is unknown".to_owned(),
+            message: "The controller does not answer, so the progress is unknown.".to_owned(),
             ..status.unwrap_or_default()
         }
     }
@@ -93,17 +93,18 @@ fn status(of: &Linked, observed: &Observed, vhosts: &Vhosts) -> LinkStatus {
         .find_map(|of| of.problem.as_ref())
         .or(observed.failure.as_ref());
     let is_empty = observed.vhosts.is_some() && members.is_empty();
-    LinkStatus {
-        state,
-        message: match problem.filter(|_| !matches!(state, LinkState::Paused | LinkState::Promoted))
-        {
+    let message =
+        match problem.filter(|_| !matches!(state, LinkState::Paused | LinkState::Promoted)) {
             Some(problem) => problem.message.clone(),
             None if is_empty => "no virtual host of the source matches rabbitmq.vhosts".to_owned(),
             None if state == LinkState::Copying && observed.at_ms.is_none() => {
                 "the link has not seen its source yet".to_owned()
             }
             None => message(state, remaining),
-        },
+        };
+    LinkStatus {
+        state,
+        message: finding::sentence(&message),
         source_id: of.link.source_id.as_deref().map(str::to_owned),
         lag_seconds: lags.into_iter().flatten().reduce(f64::max),
         remaining,

@@ -20,10 +20,7 @@ pub(super) fn lasting(observed: &Observed, vhosts: &Vhosts) -> Vec<LinkFinding> 
 }
 
 pub(super) fn not_caught_up(name: &QueueName, left: u64) -> LinkFinding {
-    let message = format!(
-        "{} of the source are not here yet",
-        counted(left, "message")
-    );
+    let message = format!("the source still has {}", counted(left, "message"));
     blocker("NotCaughtUp", &subject(name), message)
 }
 
