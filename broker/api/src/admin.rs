@@ -71,6 +71,8 @@
 //! | `GET`, `PUT`, `DELETE /v1/backups/{name}` | [`NamedBackupSpec`] | [`NamedBackup`]; 204 |
 //! | `GET /v1/restore` | | [`ClusterRestore`]; answers before the broker serves |
 //! | `POST /v1/restore/finish` | | [`ClusterRestore`]; ends the hold; idempotent |
+//! | `POST /v1/standby/promote`, `/fail-over` | | [`ClusterRestore`]; orders a standby to start; idempotent; `promote` is 409 without a final point |
+//! | `GET`, `POST`, `DELETE /v1/handover` | | [`Handover`]; shows, begins or cancels it; idempotent |
 //! | `GET /v1/restores` | | `[`[`RestoreJob`]`]` |
 //! | `GET`, `PUT`, `DELETE /v1/restores/{id}?dry_run` | [`RestoreSpec`] | [`RestoreJob`]; starts a job once for each id, or cancels it |
 //! | `GET /v1/links` | | `[`[`Link`]`]` |
@@ -230,7 +232,8 @@ pub use restart::{
     Drain, PERMIT_TTL_MS_MAX, Permit, PermitRelease, PermitRequest, QuorumGroup, Verdict,
 };
 pub use restore::{
-    ClusterRestore, RestoreJob, RestoreKind, RestorePhase, RestoreSpec, RestoreState, RestoredPoint,
+    ClusterRestore, Handover, HandoverPhase, RestoreJob, RestoreKind, RestorePhase, RestoreSpec,
+    RestoreState, RestoredPoint,
 };
 pub use route::{RouteCheck, RouteStep, RouteTest, RouteTrace};
 pub use salvage::{DamagedRange, SalvageOutcome, Salvaged};

@@ -70,6 +70,13 @@ descriptions:
   DELETE /v1/backups/{name}: Lets the point expire with the window.
   GET /v1/restore: The restore of the whole cluster, with its point, its progress and its problem. A broker answers before it serves clients.
   POST /v1/restore/finish: Ends the hold of a restored cluster, so that retention and TTLs apply again. It changes nothing in any other cluster.
+  POST /v1/standby/promote: >-
+    Orders a standby to start at the final point of its primary. Waits 10 seconds for that point, and then answers 409. The phase stays
+    `following` until the cluster serves. It changes nothing in a cluster that has started.
+  POST /v1/standby/fail-over: Orders a standby to start at the newest point that it can read. It changes nothing in a cluster that has started.
+  GET /v1/handover: The state of this cluster's handover to its standby.
+  POST /v1/handover: Closes the cluster to its clients, and takes the final point. Waits 15 seconds for that point. The phase says whether it is there.
+  DELETE /v1/handover: Cancels a handover, so that the cluster serves its clients again.
   GET /v1/restores: The restores of single topics and queues. The cluster remembers the last 200 that have ended.
   GET /v1/restores/{id}: One such restore, with its progress and the owner that the object had at the point.
   PUT /v1/restores/{id}: >-

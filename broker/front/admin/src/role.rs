@@ -61,7 +61,7 @@ impl Role {
                 | "transactions",
                 ..,
             ] => (Self::Monitoring, Self::Administrator),
-            ["v1", "backup" | "ledgers" | "dead-letters"]
+            ["v1", "backup" | "handover" | "ledgers" | "dead-letters"]
             | ["v1", "backups" | "links", _]
             | ["v1", "links"]
             | ["v1", "restore" | "restores", ..]
