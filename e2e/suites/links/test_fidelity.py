@@ -13,6 +13,7 @@ from waiting import DEADLINE_S, IS_SLOW, until
 KILLS = 100 if IS_SLOW else 4
 CODECS = ("none", "gzip", "snappy", "lz4", "zstd")
 PARTITIONS = 3
+MANY = 5000 if IS_SLOW else 300
 COMPACTED = {"cleanup.policy": "compact", "segment.ms": 500, "min.cleanable.dirty.ratio": 0.01}
 CLEANER = {"log.cleaner.backoff.ms": 200, "log.cleaner.dedupe.buffer.size": 8 << 20}
 
@@ -102,6 +103,20 @@ class Fidelity(LinkCase):
                 self.lead(target, broker.node)
                 self.assertEqual(batches.stored(target, "events"), batches.stored(source, "events"))
                 self.assertEqual(batches.seen(target, "events"), batches.seen(source, "events"))
+
+    def test_many_partitions_are_copied_and_go_on_after_a_restart_of_the_source(self):
+        source, target = self.target(), self.target()
+        source.topic("wide", MANY)
+        link = Link(target, "old", kafka_spec(source)).put()
+        for written in (1, 2):
+            producer = source.producer({"linger.ms": 50})
+            for partition in range(MANY):
+                producer.produce("wide", b"one", partition=partition)
+            self.assertEqual(producer.flush(DEADLINE_S), 0)
+            link.await_status("the copy", lambda status, written=written: status["copied"] == written * MANY)
+            source.kill()
+            source.start()
+        self.assert_verified(link)
 
     def assert_verified(self, link):
         def compared():

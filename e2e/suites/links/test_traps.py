@@ -139,7 +139,7 @@ class RealKafka(Traps):
         self.assertIn("1, the first at offset 19", report["findings"]["first"][0]["message"])
 
     def test_a_batch_beyond_every_limit_of_the_mirror_reaches_its_followers(self):
-        source, target = self.source, self.target(2)
+        source, target = self.source, self.target(3)
         source.topic("large", 1, {"max.message.bytes": 40 << 20})
         producer = source.producer({"message.max.bytes": 40 << 20})
         for size in (10, 20 << 20, 10):
@@ -148,7 +148,7 @@ class RealKafka(Traps):
         source.tool("configs", "--alter", "--topic", "large", "--add-config", "max.message.bytes=1000,segment.bytes=1048576")
         link = self.follow(source, target, "large")
         await_copy(source, target, "large")
-        self.assertEqual(len(target.answer("topics/large")["partitions"][0]["isr"]), 2)
+        self.assertEqual(len(target.answer("topics/large")["partitions"][0]["isr"]), 3)
         self.assertTrue(stored(target, "large") == stored(source, "large"))
         self.assert_verified(link)
 
@@ -246,10 +246,10 @@ class OldSource(Traps):
     def test_a_colliding_producer_id_is_forgotten_also_by_a_replica_that_was_down(self):
         target = self.target(3)
         producer = until("a producer id", lambda: (found := wire.new_producer(target.brokers[0])) is not None and [found])[0]
-        log = Log()
+        log = Log(FAR, FAR)
         log.append([b"theirs"], producer=producer)
         link = self.follow(self.source(events=log), target)
-        self.await_span(target, "events", 0, 1)
+        self.await_span(target, "events", FAR, FAR + 1)
         topic = Topic(target)
         absent = next(broker for broker in target.brokers if broker != topic.leader())
         absent.kill()
@@ -261,10 +261,10 @@ class OldSource(Traps):
         def produce():
             return until("an answer", lambda: (answer := wire.produce(topic.leader(), "events", ours))[0] == 0 and answer)[1]
 
-        self.assertEqual(produce(), 1)
+        self.assertEqual(produce(), FAR + 1)
         target.kill()
         target.start()
-        self.assertEqual(produce(), 1)
+        self.assertEqual(produce(), FAR + 1)
         self.assertEqual(target.values("events"), [b"theirs", b"ours"])
 
     def test_a_mirror_far_from_offset_0_is_tiered_and_backed_up_and_keeps_no_retention_of_its_own(self):

@@ -39,6 +39,9 @@ struct Roster {
 impl Roster {
     fn update(&mut self, before: &Image, image: &Image) {
         let mut topics = BTreeSet::<TopicId>::new();
+        if is_frozen(before) != is_frozen(image) {
+            topics.extend(image.links.mirrors.keys());
+        }
         for (name, change) in Change::both(&before.links.by_name, &image.links.by_name).entries() {
             if !change
                 .before
@@ -106,6 +109,7 @@ impl Roster {
         let agreed = topic.partitions.get(usize::try_from(at.partition).ok()?)?;
         let is_wanted = mirror.phase.is_copying()
             && !link.is_paused
+            && !is_frozen(image)
             && agreed.leader == Some(self.shared.parts.this);
         let assignment = || Assignment::new(at, topic.name.clone(), agreed.leader_epoch);
         is_wanted.then(|| (mirror.link.clone(), assignment()))
@@ -116,6 +120,11 @@ impl Roster {
             assignment.cancel();
         }
     }
+}
+
+/// A restored cluster stays as it was until its restore is finished, and so does one that has handed over to its standby.
+fn is_frozen(image: &Image) -> bool {
+    image.is_restore_held() || image.is_restoring() || image.is_handing_over()
 }
 
 fn copies_alike(a: &Link, b: &Link) -> bool {

@@ -69,7 +69,7 @@ impl Session {
         let earlier_id = self
             .forgotten
             .remove(&place.key)
-            .or(before.map(|of| of.topic_id));
+            .or_else(|| before.map(|of| of.topic_id));
         if earlier_id.is_some_and(|id| id != place.topic_id)
             || (self.by_id && place.topic_id.is_nil())
         {

@@ -81,7 +81,10 @@ fn a_copy_far_beyond_the_end_keeps_its_offset_and_crc_across_a_restart() {
     copy(&mut local, &source);
     local.close().unwrap();
     let local = opened(directory.path(), Stage::Following);
-    let read = local.reader().read(Offset(0), 1 << 20).unwrap();
+    let read = local
+        .reader()
+        .read(local.log().start_offset(), 1 << 20)
+        .unwrap();
     assert_eq!(read, [batch::place(source, Offset(1 << 40), Epoch(3))]);
 }
 
