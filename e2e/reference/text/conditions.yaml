@@ -431,7 +431,7 @@ BrokerCluster:
       - Set `spec.replicationFactor` of the `Topic`, or run `millrace topic replicas`. The value 1 in a `Topic` ends the warning too.
 
 Every kind but BrokerCluster:
-  other_words: [PartitionsAdded]
+  other_words: [HandedOver, PartitionsAdded]
   introduction: >-
     These resources each declare one object in the brokers. See [Resources](../resources.md) and [Ownership](../ownership.md).
     The later sections add the reasons of each kind. A `Backup`, a `Restore` and a `Link` share only the reasons of `Ready` about their cluster,
