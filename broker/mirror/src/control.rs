@@ -63,6 +63,7 @@ use protocol::Question;
 /// An action is offered to each new controller for this long.
 const CONTROLLER_TIMEOUT: Duration = Duration::from_secs(20);
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);
+const SUBMIT_PATIENCE: Duration = Duration::from_secs(5);
 
 pub(crate) struct Control {
     config: Arc<broker_config::Config>,
@@ -164,7 +165,20 @@ impl Control {
 
     /// A former controller's command fails.
     async fn submit(&self, command: Command) -> Result<(), String> {
-        match self.metadata.submit_as_leader(command).await {
+        // An idle leader takes no command until its voters have answered again, which takes long on a busy machine.
+        let (this, deadline) = (
+            self.metadata.this_broker(),
+            Instant::now() + SUBMIT_PATIENCE,
+        );
+        let reply = loop {
+            let reply = self.metadata.submit_as_leader(command.clone()).await;
+            let is_controller = self.metadata.controller() == Some(this);
+            if reply.is_ok() || !is_controller || Instant::now() >= deadline {
+                break reply;
+            }
+            sleep(RETRY_INTERVAL).await;
+        };
+        match reply {
             Ok(Reply::Refused(refusal)) => Err(refusal.to_string()),
             Ok(Reply::Registry(Err(refusal))) => Err(refusal.to_string()),
             Ok(_) => Ok(()),
