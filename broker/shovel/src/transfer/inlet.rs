@@ -1,17 +1,27 @@
 //! The open source of a pump: its channel and its consumer.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use amqp_wire::method::{Method, basic};
 use amqp_wire::{ShortStr, Value};
+use tokio::time::Instant;
 
 use super::{Plan, STREAM_OFFSET, Source, SourceQueue};
 use crate::client::{Channel, Error, Peer};
+
+/// After this long without an event or an acknowledgement, no delivery is on its way.
+const QUIET_AFTER: Duration = Duration::from_millis(500);
+/// A source that trickles is never quiet.
+const DRAIN_MAX: Duration = Duration::from_secs(2);
 
 pub(super) struct Inlet {
     pub(super) channel: Channel,
     pub(super) queue: SourceQueue,
     consumer: Consumer,
+    pub(super) last_traffic: Instant,
+    /// Set while the consumer waits to be cancelled.
+    draining_since: Option<Instant>,
 }
 
 enum Consumer {
@@ -28,6 +38,8 @@ impl Inlet {
             channel: queue.connection.channel().await?,
             queue,
             consumer: Consumer::None,
+            last_traffic: Instant::now(),
+            draining_since: None,
         })
     }
 
@@ -73,7 +85,26 @@ impl Inlet {
         self.consumer = Consumer::Starting { prefetch };
     }
 
-    pub(super) fn cancel(&mut self) {
+    /// Cancels the consumer once no delivery is on its way. RabbitMQ returns such a delivery to its quorum queue, and counts
+    /// that. Until then the caller sends no acknowledgement, so the prefetch gets used up.
+    pub(super) fn wind_down(&mut self, is_prefetch_used: bool, now: Instant) {
+        let since = *self.draining_since.get_or_insert(now);
+        if is_prefetch_used || now >= (self.last_traffic + QUIET_AFTER).min(since + DRAIN_MAX) {
+            self.draining_since = None;
+            self.cancel();
+        }
+    }
+
+    /// The consumer is wanted after all.
+    pub(super) fn go_on(&mut self) {
+        self.draining_since = None;
+    }
+
+    pub(super) fn is_draining(&self) -> bool {
+        self.draining_since.is_some()
+    }
+
+    fn cancel(&mut self) {
         if let Consumer::Active { tag, .. } = &self.consumer {
             let cancel = basic::Cancel {
                 consumer_tag: tag.clone(),
@@ -84,7 +115,8 @@ impl Inlet {
         }
     }
 
-    pub(super) fn acknowledge(&self, delivery_tag: u64, multiple: bool) {
+    pub(super) fn acknowledge(&mut self, delivery_tag: u64, multiple: bool) {
+        self.last_traffic = Instant::now();
         let ack = basic::Ack {
             delivery_tag,
             multiple,

@@ -158,7 +158,10 @@ impl Pump {
     async fn wait(&mut self, now: Instant) {
         let pause = self.burst_pause(now);
         // An ended wait or a returned window may have made work for the next round.
-        let is_busy = !self.window.is_empty() || self.outlet.is_none() || self.wants_source();
+        let is_busy = !self.window.is_empty()
+            || self.outlet.is_none()
+            || self.wants_source()
+            || self.inlet.as_ref().is_some_and(Inlet::is_draining);
         let deadlines = [
             is_busy.then(|| now + TICK),
             self.refusal_retry.waits_until(now),

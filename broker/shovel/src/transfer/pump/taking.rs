@@ -62,6 +62,9 @@ impl Pump {
     /// Takes `first` and the events that have come with it.
     pub(super) fn take_events(&mut self, first: Result<(Event, Charge), Error>) {
         let (mut next, now) = (Some(first), Instant::now());
+        if let Some(inlet) = &mut self.inlet {
+            inlet.last_traffic = now;
+        }
         while let Some(event) = next {
             if let Err(error) = event.and_then(|(event, charge)| self.take(event, charge, now)) {
                 return self.lose_source(&error);
@@ -125,7 +128,10 @@ impl Pump {
     }
 
     pub(super) fn acknowledge(&mut self) {
-        if let (Some((tag, count)), Some(inlet)) = (self.window.take_finished(), &self.inlet) {
+        if self.inlet.as_ref().is_some_and(Inlet::is_draining) {
+            return;
+        }
+        if let (Some((tag, count)), Some(inlet)) = (self.window.take_finished(), &mut self.inlet) {
             inlet.acknowledge(tag, true);
             self.count_acknowledged(count);
         }
@@ -168,21 +174,26 @@ impl Pump {
             .remaining
             .is_some_and(|left| left < self.prefetch.into());
         match inlet.prefetch() {
-            Some(active) if !is_wanted || (active < self.prefetch && !is_limited) => inlet.cancel(),
+            Some(active) if !is_wanted || (active < self.prefetch && !is_limited) => {
+                inlet.wind_down(self.window.len() >= active.into(), now);
+            }
             None if is_wanted && may_begin && !inlet.has_consumer() => {
                 let prefetch = self.prefetch.min(first_prefetch);
                 inlet.consume(&self.plan, prefetch, self.window.next_offset);
             }
-            _ => {}
+            _ => inlet.go_on(),
         }
     }
 
     /// Acknowledges what the destination has, and returns the rest.
     pub(super) fn close_source(&mut self) {
-        self.acknowledge();
-        let Some(inlet) = self.inlet.take() else {
+        let Some(mut inlet) = self.inlet.take() else {
             return;
         };
+        if let Some((tag, count)) = self.window.take_finished() {
+            inlet.acknowledge(tag, true);
+            self.count_acknowledged(count);
+        }
         let scattered = self.window.take_scattered();
         for tag in &scattered {
             inlet.acknowledge(*tag, false);
