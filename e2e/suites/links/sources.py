@@ -191,6 +191,13 @@ class Rabbit(Server):
         self.spawn([root / "bin/epmd"], [self.epmd_port], env)
         self.spawn([root / "lib/rabbitmq/sbin/rabbitmq-server"], [self.port, self.management_port], env)
 
+    def kill(self) -> None:
+        """Erlang's process outlives its script for a moment, and the next start would take its ports for its own."""
+        was_running = bool(self.processes)
+        super().kill()
+        ports = (self.port, self.management_port, self.distribution_port)
+        until("the end of RabbitMQ", lambda: not was_running or not any(map(is_listening, ports)))
+
     def http(self, method: str, path: str, body: Any = None) -> Any:
         """`path` is below /api/."""
         headers = {"Content-Type": "application/json", "Authorization": "Basic " + base64.b64encode(b"guest:guest").decode()}

@@ -71,7 +71,7 @@ class RabbitCase(LinkCase):
 
     def vhost(self, name: str) -> Any:
         """Creates the virtual host of the test at the source, and returns a channel of its application."""
-        self.name, self.user = name, {"virtual_host": name, "credentials": pika.PlainCredentials(f"{name}-app", "app-secret")}
+        self.name, self.user = (name, {"virtual_host": name, "credentials": pika.PlainCredentials(f"{name}-app", "app-secret")})
         self.source.http("PUT", f"vhosts/{name}", {})
         self.addCleanup(self.delete_vhost)
         self.source.http("PUT", "users/mover", {"password": LOGIN["password"], "tags": "administrator"})
@@ -105,7 +105,7 @@ class Moving(RabbitCase):
             old.queue_declare(queue, durable=True, arguments=arguments)
             old.queue_bind(queue, "events", "order.*")
         properties = pika.BasicProperties(
-            content_type="text/plain", headers={"nested": {"a": [1, "b"]}}, delivery_mode=2, message_id="m", timestamp=7, user_id="shop-app", reply_to="r"
+            content_type="text/plain", headers={"flat": 3, "nested": {"a": [1, "b"]}}, delivery_mode=2, message_id="m", timestamp=7, user_id="shop-app", reply_to="r"
         )
         for body in numbered(0, 50):
             old.basic_publish("events", "order.eu", body, properties)
@@ -121,7 +121,9 @@ class Moving(RabbitCase):
             taken = take(new, queue, 50, arguments)
             self.assertEqual([body for _, _, body in taken], numbered(0, 50))
             method, got, _ = taken[-1]
-            self.assertEqual((method.exchange, method.routing_key, got.headers["nested"]), ("events", "order.eu", {"a": [1, "b"]}))
+            self.assertEqual((method.exchange, method.routing_key, got.headers["flat"]), ("events", "order.eu", 3))
+            # RabbitMQ stores no nested header in a stream.
+            self.assertEqual(got.headers.get("nested"), None if arguments else {"a": [1, "b"]})
             self.assertEqual(vars(got) | {"headers": None}, vars(properties) | {"headers": None})
         self.assertEqual(got.headers["x-link-offset"], 49)
         self.assertEqual((ready(old, "idle"), reasons(link.act("verify"), True) - {"Unacknowledged"}), (50, {"NotCaughtUp"}))
@@ -160,8 +162,8 @@ class Moving(RabbitCase):
 
     def test_a_promotion_names_a_consumer_a_held_message_and_a_publisher(self) -> None:
         old, cluster = self.vhost("busy"), self.target()
-        old.queue_declare("jobs", durable=True, arguments=QUORUM)
-        old.queue_declare("mail", durable=True)
+        old.queue_declare("jobs", durable=True)
+        old.queue_declare("mail", durable=True, arguments=QUORUM)
         publish(old, "jobs", numbered(0, 10))
         link = self.link(cluster).put()
         link.await_state("following")
@@ -250,7 +252,7 @@ class Moving(RabbitCase):
         self.assertEqual(reasons(link.act("promote", "absent"), True), {"NoMatch"})
 
     def test_a_large_message_and_a_recreated_stream_stop_only_their_queue(self) -> None:
-        old, cluster = self.vhost("stuck"), self.target(settings={"millrace.amqp.message.max.bytes": 100_000})
+        old, cluster = (self.vhost("stuck"), self.target(settings={"millrace.amqp.message.max.bytes": 100_000}))
         old.queue_declare("large", durable=True)
         old.queue_declare("log", durable=True, arguments=STREAM)
         publish(old, "large", [b"before", bytes(200_000), b"after"])
