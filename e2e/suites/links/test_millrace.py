@@ -1,5 +1,6 @@
 """A link from another Millrace. These tests need no JVM."""
 
+import contextlib
 import itertools
 import json
 import threading
@@ -7,6 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 from brokers import Refused
+from confluent_kafka import Consumer, TopicPartition
 from confluent_kafka.admin import AdminClient
 from link_case import Link, LinkCase, kafka_spec
 from moving import await_finding, await_stop, await_values, commit, committed, member, next_record, numbered, reasons
@@ -132,6 +134,37 @@ class FromMillrace(LinkCase):
         with member(cluster, "billing", "orders") as consumer:
             self.assertEqual(next_record(consumer).offset(), 4)
         self.assertEqual(await_finding(link, "StaleOffsets")["subject"], "billing")
+
+    def test_a_group_waits_for_an_offset_in_an_open_transaction(self) -> None:
+        source, cluster = self.source("orders"), self.target()
+        commit(source, "billing", "orders", 4)
+        link = Link(cluster, "old", kafka_spec(source)).put()
+        link.await_state("following")
+        producer = source.producer({"transactional.id": "billing"})
+        producer.init_transactions(DEADLINE_S)
+        producer.begin_transaction()
+        with contextlib.closing(Consumer(source.kafka | {"group.id": "billing"})) as reader:
+            producer.send_offsets_to_transaction([TopicPartition("orders", 0, 7)], reader.consumer_group_metadata(), DEADLINE_S)
+        with member(cluster, "billing", "orders") as consumer:
+            await_finding(link, "GroupWaits")
+            producer.commit_transaction(DEADLINE_S)
+            self.assertEqual(next_record(consumer).offset(), 7)
+        link.await_status("the end of the wait", lambda status: "GroupWaits" not in reasons(status))
+
+    def test_a_pause_beyond_the_life_of_tombstones_is_reported(self) -> None:
+        source, cluster = self.source(), self.target()
+        source.topic("keys", configs={"cleanup.policy": "compact", "delete.retention.ms": 3_000, "flush.ms": 1_000})
+        link = Link(cluster, "old", kafka_spec(source)).put()
+        link.await_state("following")
+        # This finding shows that the controller has read the topic's configs.
+        await_finding(link, "ConfigLeftOut")
+        link.act("pause")
+        link.await_status("a long lag", lambda status: status["lag_seconds"] > 3)
+        producer = source.producer()
+        producer.produce("keys", key=b"gone")
+        self.assertEqual(producer.flush(DEADLINE_S), 0)
+        link.act("resume")
+        self.assertEqual(await_finding(link, "MissedTombstones")["subject"], "keys")
 
     def test_a_producer_at_the_source_refuses_the_promotion(self) -> None:
         source, cluster = self.source("orders"), self.target()

@@ -16,6 +16,8 @@ use super::{Control, Session, Watch, finding, link_command, survey};
 use crate::client::{Error, Source};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// A link with more partitions is polled half as often.
+const LARGE_PARTITIONS: usize = 1_000;
 const OFFSETS_INTERVAL: Duration = Duration::from_secs(1);
 /// The interval for configs, ACLs and schemas.
 const DEFINITIONS_INTERVAL: Duration = Duration::from_secs(2);
@@ -130,7 +132,8 @@ impl Control {
                 watch.observed.lock().note_contact(&session.name, failure);
             }
             self.note_progress(&session.name, watch).await;
-            sleep(POLL_INTERVAL).await;
+            let is_large = watch.observed.lock().ends.len() > LARGE_PARTITIONS;
+            sleep(POLL_INTERVAL * if is_large { 2 } else { 1 }).await;
         }
     }
 
@@ -197,6 +200,8 @@ impl Control {
         }
         for pass in (0..PASSES_PER_RESEND).cycle() {
             sleep(OFFSETS_INTERVAL).await;
+            let arrivals = self.arrival_findings(session.id).await;
+            watch.observed.lock().report(Part::Arrivals, arrivals);
             let mut sent = watch.offsets.lock().await;
             let Some((source, catalog, members)) = self.contact(session, watch).await else {
                 continue;
@@ -213,10 +218,9 @@ impl Control {
                 ends: &ends,
                 is_final: false,
             };
-            let mut findings = self.copy_offsets(pass, &mut sent).await;
+            let findings = self.copy_offsets(pass, &mut sent).await;
             drop(sent);
             let is_complete = !finding::blocks(&findings);
-            findings.extend(self.arrival_findings(session.id).await);
             let mut observed = watch.observed.lock();
             observed.offsets_ms = is_complete.then_some(at_ms).or(observed.offsets_ms);
             observed.report(Part::Offsets, findings);

@@ -37,6 +37,8 @@ pub(super) struct Track {
     pub(super) source: Vec<Span>,
     /// By partition: the mirror's start, and the offset of the source up to which it is replicated.
     here: Vec<Option<Span>>,
+    /// The lag at the last observation that showed new records. The mirror may have caught up before that observation.
+    lag_at_news_ms: Option<i64>,
     /// The highest lag that was above `delete.retention.ms`.
     tombstone_lag_ms: Option<i64>,
 }
@@ -49,6 +51,9 @@ impl Track {
             self.start_moved_ms = Some(at_ms);
         }
         let ends: Vec<i64> = source.iter().map(|span| span.end).collect();
+        if !self.source.iter().map(|span| &span.end).eq(&ends) {
+            self.lag_at_news_ms = self.copied_ms.map(|copied_ms| at_ms - copied_ms);
+        }
         self.waiting.pop_back_if(|(_, last)| *last == ends);
         if self.waiting.len() >= WAITING_MAX {
             self.drop_closest();
@@ -140,9 +145,11 @@ impl Track {
             );
             findings.push(warning("RetentionRisk", topic, message));
         }
-        if is_behind && self.copied() > 0 && retention.tombstones_ms.is_some_and(|ms| lag_ms > ms) {
-            self.tombstone_lag_ms = self.tombstone_lag_ms.max(Some(lag_ms));
-        }
+        let present_ms = (is_behind && self.copied() > 0).then_some(lag_ms);
+        let missed_ms = present_ms.max(self.lag_at_news_ms.take());
+        let missed_ms =
+            missed_ms.filter(|lag_ms| retention.tombstones_ms.is_some_and(|ms| *lag_ms > ms));
+        self.tombstone_lag_ms = self.tombstone_lag_ms.max(missed_ms);
         findings.extend(self.tombstone_lag_ms.map(|lag_ms| {
             let message = format!("The lag of '{topic}' has been {} s, which is above its delete.retention.ms. The mirror may keep keys that the source has deleted. Delete the topic here to copy it again.", lag_ms / 1_000);
             warning("MissedTombstones", topic, message)
@@ -220,5 +227,21 @@ mod tests {
         assert_eq!(reasons(&mut track, retention, 5_001), ["MissedTombstones"]);
         track.advance(vec![Some(span(0, 10))]);
         assert_eq!(reasons(&mut track, retention, 6_000), ["MissedTombstones"]);
+    }
+
+    #[test]
+    fn a_long_outage_misses_tombstones_only_if_the_source_was_written() {
+        let retention = Retention {
+            records_ms: None,
+            tombstones_ms: Some(5_000),
+        };
+        for (end, expected) in [(10, 0), (11, 1)] {
+            let mut track = Track::default();
+            for (at_ms, end) in [(0, 10), (9_000, end)] {
+                track.observe(at_ms, vec![span(0, end)]);
+                track.advance(vec![Some(span(0, end))]);
+            }
+            assert_eq!(reasons(&mut track, retention, 9_000).len(), expected);
+        }
     }
 }

@@ -27,6 +27,7 @@ pub(super) enum Part {
     Copy,
     Configs,
     Offsets,
+    Arrivals,
     Acls,
     Schemas,
 }

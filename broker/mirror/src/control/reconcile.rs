@@ -113,7 +113,9 @@ impl Control {
                 catalog.other_cluster(link.source_id.as_deref()),
             )];
         }
+        // Only `check` names the internal topics, because nearly every source has some.
         let mut findings = plan.findings;
+        findings.retain(|finding| finding.is_blocking);
         let (deleted, hidden) = memory.judge_missing(source, plan.missing).await;
         findings.extend(hidden);
         for (member, stop) in plan.stop.into_iter().chain(deleted) {
