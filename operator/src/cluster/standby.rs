@@ -1,6 +1,7 @@
 //! `spec.takeOver` of a standby, and `spec.handOver` of its primary. The brokers take each order any number of times.
 
-use api::admin::{self, Handover, HandoverPhase};
+use api::admin::{self, ErrorCode, Handover, HandoverPhase};
+use api::client;
 use crds::broker_cluster::{
     BrokerCluster, BrokerClusterSpec, HANDED_OVER, Order, RestorePhase, STANDBY, TakeOver,
 };
@@ -13,7 +14,6 @@ use super::view::View;
 use crate::declared::Cause;
 use crate::desk::Note;
 use crate::error::{Doing, Error};
-use crate::plan::is_refusal;
 
 const FOLLOWING: &str = "Following";
 const NOT_FOLLOWING: &str = "NotFollowing";
@@ -128,7 +128,7 @@ async fn take_over(pass: &mut Pass<'_>, view: &View) -> Result<(), Error> {
     let cause = match answer {
         Err(error) if is_refusal(&error) && order == TakeOver::Promote => Cause::new(
             "AwaitingHandover",
-            format!("set spec.handOver of the primary to true; {error}"),
+            "the standby lacks the last point of its primary: set spec.handOver of the primary to true",
         ),
         answer => {
             let problem = answer.doing("take over")?.problem;
@@ -177,6 +177,11 @@ async fn hand_over(pass: &mut Pass<'_>, view: &View) -> Result<Option<Handover>,
     };
     pass.took(Note::normal("Handover", &answer.message)).await;
     Ok(Some(answer))
+}
+
+/// The brokers answer `InUse` to an order that their state does not allow.
+fn is_refusal(error: &client::Error) -> bool {
+    crate::plan::is_refusal(error) || error.code() == Some(ErrorCode::InUse)
 }
 
 fn report_handover(pass: &mut Pass<'_>, seen: &Handover) {

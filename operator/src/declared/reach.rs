@@ -86,7 +86,7 @@ fn is_standby(cluster: &BrokerCluster) -> bool {
     restore.is_some_and(|restore| restore.phase == RestorePhase::Following)
 }
 
-fn hands_over(cluster: &BrokerCluster) -> bool {
+pub(crate) fn hands_over(cluster: &BrokerCluster) -> bool {
     let mut conditions = cluster.status.iter().flat_map(|of| &of.conditions);
     conditions.any(|condition| condition.type_ == HANDED_OVER)
 }
