@@ -88,8 +88,8 @@ pub fn run(config: Config) -> BoxFuture<'static, anyhow::Result<()>> {
         if broker_config::available::memory_bytes() < SMALL_MEMORY_BYTES {
             broker_runtime::trim::map_large_blocks();
         }
+        let mut sockets = Sockets::bind(&config).await?;
         loop {
-            let sockets = Sockets::bind(&config).await?;
             let mut node = tokio::select! {
                 node = Node::start(config.clone(), sockets) => node?,
                 // Nothing is written yet that would have to be closed.
@@ -111,6 +111,7 @@ pub fn run(config: Config) -> BoxFuture<'static, anyhow::Result<()>> {
             }
             tracing::info!("broker starts again as a standby");
             node.stop().await?;
+            sockets = restore::bind_again(&config).await?;
         }
     })
 }

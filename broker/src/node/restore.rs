@@ -1,13 +1,20 @@
 //! Holds a registered broker back while its cluster is being restored.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use broker_backup::restore::{self, Restores};
 use broker_metadata::Registration;
 use machine::metadata::image::Image;
 use tokio::sync::watch;
+use tokio::time::{Instant, sleep};
 
+use super::Sockets;
 use super::serving::Parts;
+use crate::Config;
+
+const REBIND_TIMEOUT: Duration = Duration::from_secs(10);
+const REBIND_INTERVAL: Duration = Duration::from_millis(50);
 
 pub(super) fn announce(parts: &Parts) {
     if let Some(settings) = &parts.config.restore {
@@ -41,5 +48,16 @@ pub(super) async fn failed_back(
     let is_standby = |image: &Arc<Image>| image.restore.standby.is_some();
     if !serves || images.wait_for(is_standby).await.is_err() {
         std::future::pending::<()>().await;
+    }
+}
+
+/// An aborted task of the stopped broker may still hold a socket.
+pub(super) async fn bind_again(config: &Config) -> anyhow::Result<Sockets> {
+    let deadline = Instant::now() + REBIND_TIMEOUT;
+    loop {
+        match Sockets::bind(config).await {
+            Err(_) if Instant::now() < deadline => sleep(REBIND_INTERVAL).await,
+            bound => return Ok(bound?),
+        }
     }
 }

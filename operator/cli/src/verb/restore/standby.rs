@@ -44,13 +44,18 @@ impl Waiting {
                 self.failures = 0;
                 Ok(Some(answer))
             }
-            Err(error) if error.is_transient() && self.failures < FAILURES_MAX => {
+            Err(error) if may_pass(&error) && self.failures < FAILURES_MAX => {
                 self.failures += 1;
                 Ok(None)
             }
             Err(error) => Err(error.into()),
         }
     }
+}
+
+/// A broker that is starting answers 503 in plain text.
+fn may_pass(error: &Error) -> bool {
+    error.is_transient() || matches!(error, Error::Refused { status: 503, .. })
 }
 
 pub(super) async fn promote(admin: &Admin, format: Format) -> Result<()> {
