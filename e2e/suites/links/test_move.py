@@ -125,7 +125,7 @@ class Move(LinkCase):
         return [pool.submit(application.run) for application in applications]
 
     def test_the_flights_move_half_way_under_load(self):
-        rows, source, target = flights(), self.kafka(), self.target(3)
+        rows, source, target = flights(), self.kafka(), self.target(3 if IS_SLOW else 1)
         source.topic(TOPIC, PARTITIONS)
         # Each key has one producer, so that its order is defined.
         halves = [[row for row in rows if row[0][-1] % 2 == half] for half in (0, 1)]
