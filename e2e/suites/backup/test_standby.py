@@ -14,7 +14,7 @@ from brokers import Refused
 from case import BACKUP, Case
 from confluent_kafka import Consumer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
-from waiting import DEADLINE_S, until
+from waiting import DEADLINE_S, IS_SLOW, until
 
 MIB = 1 << 20
 KINDS = ("classic", "quorum")
@@ -148,7 +148,7 @@ class StandbyCase(Case):
 class Switching(StandbyCase):
     def test_a_promotion_under_load_loses_nothing_and_the_roles_change_back(self):
         east_store, west_store = self.folder(), self.folder()
-        east = self.backed_up(east_store, 3)
+        east = self.backed_up(east_store, 3 if IS_SLOW else 1)
         load = self.load(east)
         west = self.standby(east_store, 1, west_store.settings(OWN) | BACKUP)
         catch_up(west, east)
