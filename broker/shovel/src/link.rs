@@ -29,6 +29,7 @@ mod worker;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use api::admin::{
     LinkCredentials, LinkFinding, LinkReport, LinkSelection, LinkSpec, LinkStatus, RabbitSource,
@@ -42,6 +43,7 @@ use machine::metadata::command::{Command, Reply};
 use machine::metadata::link::{Link, Phase, Request};
 use parking_lot::Mutex;
 use serde_json::Value;
+use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
@@ -50,6 +52,9 @@ use crate::{Demand, Shovels};
 use finding::blocker;
 use protocol::Action;
 use source::Source;
+
+const SUBMIT_PATIENCE: Duration = Duration::from_secs(5);
+const SUBMIT_RETRY_INTERVAL: Duration = Duration::from_millis(100);
 
 /// This cluster's definitions in RabbitMQ's format. The management front has them, and this crate may not import it.
 pub trait Definitions: Send + Sync {
@@ -187,8 +192,17 @@ impl Links {
 
     /// A former controller's request fails.
     async fn submit(&self, request: Request) -> Result<(), LinkFinding> {
-        let metadata = &self.parts.metadata;
-        let why = match metadata.submit_as_leader(Command::Link(request)).await {
+        // An idle leader takes no command until its voters have answered again, which takes long on a busy machine.
+        let (metadata, deadline) = (&self.parts.metadata, Instant::now() + SUBMIT_PATIENCE);
+        let command = Command::Link(request);
+        let reply = loop {
+            let reply = metadata.submit_as_leader(command.clone()).await;
+            if reply.is_ok() || !self.is_controller() || Instant::now() >= deadline {
+                break reply;
+            }
+            sleep(SUBMIT_RETRY_INTERVAL).await;
+        };
+        let why = match reply {
             Ok(Reply::Refused(refusal)) => refusal.to_string(),
             Ok(_) => return Ok(()),
             Err(unavailable) => unavailable.to_string(),

@@ -35,7 +35,7 @@ descriptions:
   millrace_ledger_refused: Events in the consumer's `.refused` queue.
   millrace_ledger_uncertain: External effects that wait for a decision.
   millrace_ledger_unwritten: Records that the consumer's journal or inbox does not have yet.
-  millrace_link_lag_seconds: The age of the newest observation of the link's source that is wholly copied. It is absent before the first copy is complete, and after the promotion. Only the controller reports the metrics of links.
+  millrace_link_lag_seconds: The age of the newest observation of the link's source that is wholly copied. It is absent before the first copy is complete, and after the promotion. With `OnDemand` it leaves out a backlog that only waits for consumers. Only the controller reports the metrics of links.
   millrace_link_paused: 1 while the link is paused.
   millrace_link_remaining_records: Records or messages that the source had at its last observation, and that are not here yet.
   millrace_link_stopped: Topics or virtual hosts of the link that have stopped.

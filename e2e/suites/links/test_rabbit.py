@@ -13,7 +13,7 @@ from typing import Any
 
 import pika
 from brokers import Refused
-from link_case import Link, LinkCase
+from link_case import ALLOW, Link, LinkCase
 from moving import await_finding, numbered, reasons
 from shovelling import Side
 from sources import Rabbit
@@ -371,6 +371,21 @@ class Faults(RabbitCase):
         publish(new, "log", [b"end"])
         self.assertEqual(bodies(new, "log", count + 1, {"x-stream-offset": "first"}), [*numbered(0, count), b"end"])
 
+    def test_a_handover_waits_for_the_pumps(self) -> None:
+        old, cluster = self.vhost("handed"), self.backed_up(self.folder(), 1, ALLOW)
+        old.queue_declare("jobs", durable=True)
+        self.link(cluster, "drain").put()
+
+        def consumers() -> int:
+            return old.queue_declare("jobs", passive=True).method.consumer_count
+
+        until("the link's consumer", consumers)
+        cluster.millrace("restore", "hand-over")
+        self.assertEqual(consumers(), 0)
+        publish(old, "jobs", [b"late"])
+        cluster.millrace("restore", "hand-over", "--cancel")
+        self.assertEqual(bodies(self.channel(cluster), "jobs", 1), [b"late"])
+
     def test_the_next_controller_ends_a_promotion(self) -> None:
         old, cluster = self.vhost("three"), self.target(3)
         queues = [f"q{number}" for number in range(6)]
@@ -395,22 +410,29 @@ class Faults(RabbitCase):
     def test_another_cluster_stops_the_link_until_a_resync_and_a_fail_over_needs_no_source(self) -> None:
         old, cluster = self.vhost("pinned"), self.target()
         old.queue_declare("jobs", durable=True)
+        old.queue_declare("log", durable=True, arguments=STREAM)
+        publish(old, "log", [b"first"])
         link = self.link(cluster, "drain").put()
-        pinned = link.await_state("following")["source_id"]
+        pinned = link.await_status("the stream's copy", lambda status: (status["state"], status["copied"]) == ("following", 1))["source_id"]
         self.source.kill()
         (self.source.folder / "data").rename(self.source.folder / "first")
         self.source.start()
         old = self.vhost("pinned")
         old.queue_declare("jobs", durable=True)
         old.queue_declare("foreign", durable=True)
+        old.queue_declare("log", durable=True, arguments=STREAM)
         publish(old, "jobs", [b"foreign"])
+        publish(old, "log", numbered(0, 3))
         self.assertEqual(link.await_state("stopped")["members"][0]["problem"]["reason"], "OtherCluster")
         self.assertEqual((reasons(link.act("promote"), True), ready(old, "jobs")), ({"OtherCluster"}, 1))
-        self.assertEqual([of["name"] for of in Side(cluster).http("GET", "queues/pinned")], ["jobs"])
+        self.assertEqual({of["name"] for of in Side(cluster).http("GET", "queues/pinned")}, {"jobs", "log"})
+        for verb, text in {"resync": "another cluster", "fail-over": "stay at the source", "delete": "stay at the source"}.items():
+            self.assertIn(text, cluster.millrace("link", verb, "old", "--dry-run", "-o", "json"))
 
         self.assert_ok(link.act("resync"))
         self.assertNotEqual(link.await_state("following")["source_id"], pinned)
         self.assertEqual(bodies(self.channel(cluster), "jobs", 1), [b"foreign"])
+        self.assertEqual(bodies(self.channel(cluster), "log", 4, {"x-stream-offset": "first"}), [b"first", *numbered(0, 3)])
 
         self.source.kill()
         self.addCleanup(self.source.start)

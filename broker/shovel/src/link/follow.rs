@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use api::admin::LinkMessages;
 use broker_runtime::clock::wall_ms;
 use machine::metadata::link::{Definition, Kind, Request};
 use parking_lot::Mutex;
@@ -99,9 +100,15 @@ impl Links {
                 self.exchange(id, &watch, false).await;
             }
             if let Some(of) = self.by_id(id) {
-                let status = self.status_here(&of);
+                let mut status = self.status_here(&of);
+                let lag_seconds = status.lag_seconds;
+                if of.spec.messages == LinkMessages::OnDemand {
+                    let noted_ms = of.link.copied_up_to_ms;
+                    let up_to_ms = watch.observed.lock().served_up_to_ms(noted_ms);
+                    status.lag_seconds = up_to_ms.map(|ms| (wall_ms() - ms).max(0) as f64 / 1000.0);
+                }
                 self.parts.network.outbound.metrics().set(&of.name, &status);
-                self.note_progress(&of, status.lag_seconds).await;
+                self.note_progress(&of, lag_seconds).await;
             }
             sleep((began.elapsed() * 2).clamp(PAUSES.0, PAUSES.1)).await;
         }

@@ -16,7 +16,7 @@ const FAILURE_KEPT: Duration = Duration::from_secs(2);
 
 pub(super) struct Line {
     source: Arc<Source>,
-    pinned: Arc<str>,
+    pub(super) pinned: Arc<str>,
     pub(super) dialer: Dialer,
     checked: Mutex<Option<Checked>>,
 }

@@ -77,9 +77,13 @@ impl Links {
         match &of.link.source_id {
             Some(pinned) => identity.check(pinned)?,
             None => {
-                let (link, source_id) = (of.link.id, identity.id);
+                let (link, source_id) = (of.link.id, Arc::clone(&identity.id));
                 self.submit(Request::PinSource { link, source_id }).await?;
             }
+        }
+        // A changed spec is pinned anew. The definitions of the first cluster must not pass for the new one's.
+        if watch.observed.lock().take_source(identity.id) {
+            *merge = Merge::default();
         }
         // A queue that is listed first is in the definitions too, unless it is deleted.
         let listed = listed(&source, |vhost| selects(&of.spec, vhost)).await?;

@@ -1,6 +1,7 @@
 //! The controller's knowledge of a link's queues, and their lag. Pure.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use api::admin::LinkFinding;
 use model::BrokerId;
@@ -25,6 +26,8 @@ pub(super) struct Observed {
     /// A promotion has stopped the pumps of these virtual hosts.
     pub(super) held: Vhosts,
     pub(super) product: Option<String>,
+    /// The cluster that the queues are of.
+    source_id: Option<Arc<str>>,
 }
 
 /// A queue in one look at the source.
@@ -52,6 +55,24 @@ pub(super) struct Tracked {
 }
 
 impl Observed {
+    /// True if the last look was at another cluster. Its queues are then forgotten.
+    pub(super) fn take_source(&mut self, id: Arc<str>) -> bool {
+        let is_other = self.source_id.as_ref().is_some_and(|before| *before != id);
+        self.source_id = Some(id);
+        if is_other {
+            (self.queues, self.at_ms) = (BTreeMap::new(), None);
+        }
+        is_other
+    }
+
+    /// The time that the lag's metric counts from with `OnDemand`. A working pump's backlog only waits for consumers here.
+    pub(super) fn served_up_to_ms(&self, first_up_to_ms: Option<i64>) -> Option<i64> {
+        let queues = self.queues.values();
+        let counted = queues.filter(|of| of.route != Route::Stays && !of.is_served());
+        let times = counted.map(|of| of.copied_up_to_ms);
+        times.fold(self.at_ms.or(first_up_to_ms), Option::min)
+    }
+
     /// A queue that is new since the last look had no message then.
     pub(super) fn take_queues(&mut self, sightings: Vec<Sighting>, first_up_to_ms: Option<i64>) {
         let mut before = std::mem::take(&mut self.queues);
@@ -117,6 +138,11 @@ impl Observed {
 impl Tracked {
     pub(super) fn moves(&self) -> bool {
         matches!(self.route, Route::Queue | Route::Stream)
+    }
+
+    fn is_served(&self) -> bool {
+        let pump = self.pump.as_ref();
+        self.route == Route::Queue && pump.is_some_and(|of| of.state == State::Running)
     }
 
     /// Messages of the source that are not here. `None` if the source has no figure.
@@ -219,5 +245,32 @@ mod tests {
         assert_eq!(look(observed, 4, None, 10), Some(1));
         assert_eq!(look(observed, 5, Some(0), 3), Some(5));
         assert_eq!(observed.queues.values().next().unwrap().copied, 13);
+    }
+
+    #[test]
+    fn a_backlog_is_overdue_only_while_its_pump_does_not_work() {
+        let observed = &mut Observed::default();
+        look(observed, 1, Some(0), 0);
+        look(observed, 9, Some(10), 0);
+        assert_eq!(observed.served_up_to_ms(None), Some(1));
+        for (state, up_to_ms) in [(State::Running, 9), (State::Blocked, 1)] {
+            observed.queues.values_mut().next().unwrap().pump = Some(Pumping {
+                state,
+                pending: 0,
+                is_consuming: false,
+            });
+            assert_eq!(observed.served_up_to_ms(None), Some(up_to_ms));
+        }
+    }
+
+    #[test]
+    fn the_progress_at_one_cluster_does_not_count_for_another() {
+        let observed = &mut Observed::default();
+        assert!(!observed.take_source("first".into()));
+        look(observed, 1, Some(0), 0);
+        assert!(!observed.take_source("first".into()));
+        assert_eq!(look(observed, 2, Some(10), 0), Some(1));
+        assert!(observed.take_source("second".into()));
+        assert_eq!(look(observed, 3, Some(10), 0), None);
     }
 }

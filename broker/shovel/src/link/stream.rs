@@ -10,6 +10,7 @@ use broker_queue::Queues;
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use machine::metadata::image::Queue;
+use sha2::{Digest as _, Sha256};
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout_at};
 
@@ -19,7 +20,7 @@ use crate::transfer::{self, Plan, Progress, STREAM_OFFSET, SourceQueue};
 
 /// The header with a copy's offset at the source.
 const OFFSET: &str = "x-link-offset";
-/// The header with the link's name and an offset. Every earlier message of the source was confirmed here before this one.
+/// The header with the link's [`signature`] and an offset. Every earlier message of the source was confirmed here before this one.
 const RESUME: &str = "x-link-resume";
 
 const WAY_OUT: &str = "to copy it from its start, delete the stream here";
@@ -50,6 +51,13 @@ pub(super) struct Resume {
 /// Whether a pump's failure says that the source's stream does not continue the one here.
 pub(super) fn is_halt(why: &str) -> bool {
     why.ends_with(WAY_OUT)
+}
+
+/// Names a link and its source in the copies. An offset of one cluster says nothing about another cluster's stream.
+pub(super) fn signature(link: &str, pinned: &str) -> Arc<str> {
+    let digest: [u8; 32] = Sha256::digest(pinned).into();
+    let [a, b, c, d, ..] = digest;
+    format!("{link}@{:08x}", u32::from_be_bytes([a, b, c, d])).into()
 }
 
 impl Resume {
@@ -255,5 +263,10 @@ mod tests {
         let copy = marked(&message, "old", 7, 5).unwrap();
         assert_eq!(mark(copy.properties.clone(), "old"), Some((7, 5)));
         assert_eq!(mark(copy.properties, "other"), None);
+
+        let (first, second) = (signature("old", "a cluster"), signature("old", "another"));
+        let copy = marked(&message, &first, 7, 5).unwrap();
+        assert_eq!(mark(copy.properties.clone(), &first), Some((7, 5)));
+        assert_eq!(mark(copy.properties, &second), None);
     }
 }

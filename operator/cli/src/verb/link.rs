@@ -45,7 +45,7 @@ enum Verb {
         #[command(flatten)]
         consent: Consent,
     },
-    /// Restart stopped mirrors. One that differs from the source is discarded and copied again
+    /// Restart stopped mirrors. One that differs from the source is discarded and copied again. A RabbitMQ link discards nothing
     Resync {
         #[command(flatten)]
         members: Members,
@@ -131,7 +131,11 @@ async fn create(admin: &Admin, format: Format, flags: &source::Flags) -> Result<
 
 async fn fail_over(admin: &Admin, format: Format, of: &Members, consent: Consent) -> Result<()> {
     let loss = async {
-        let lost = match admin.link(&of.name).await?.status.lag_seconds {
+        let link = admin.link(&of.name).await?;
+        let lost = match link.status.lag_seconds {
+            _ if link.spec.rabbitmq.is_some() => {
+                "the messages that have not moved, which stay at the source".to_owned()
+            }
             Some(seconds) => format!(
                 "the source's writes of the last {}, and open transactions",
                 duration(seconds.ceil() as i64)
@@ -150,11 +154,17 @@ async fn fail_over(admin: &Admin, format: Format, of: &Members, consent: Consent
 
 async fn resync(admin: &Admin, format: Format, of: &Members, consent: Consent) -> Result<()> {
     let loss = async {
-        let (members, selection) = (admin.link(&of.name).await?.status.members, of.selection());
+        let link = admin.link(&of.name).await?;
+        if link.spec.rabbitmq.is_some() {
+            let lost = "no message; if the address leads to another cluster now, the link imports its users and takes its messages";
+            return Ok(Loss::new(format!("resync link '{}'", of.name), lost));
+        }
+        let (members, selection) = (link.status.members, of.selection());
         let stopped = members.iter().filter(|of| of.state == LinkState::Stopped);
         let count = stopped.filter(|of| selection.selects(&of.name)).count();
         let topics = counted(count as u64, "stopped topic");
-        let lost = format!("the records and group offsets here of up to {topics}, which are copied again");
+        let lost =
+            format!("the records and group offsets here of up to {topics}, which are copied again");
         Ok(Loss::new(format!("resync {}", of.described()), lost))
     };
     if !consent.required(format, loss).await? {
@@ -167,8 +177,11 @@ async fn resync(admin: &Admin, format: Format, of: &Members, consent: Consent) -
 
 async fn delete(admin: &Admin, format: Format, name: &str, consent: Consent) -> Result<()> {
     let loss = async {
-        admin.link(name).await?;
-        let lost = "its credentials; a mirror that is not promoted stops and takes no writes";
+        let lost = if admin.link(name).await?.spec.rabbitmq.is_some() {
+            "its credentials; the messages that have not moved stay at the source"
+        } else {
+            "its credentials; a mirror that is not promoted stops and takes no writes"
+        };
         Ok(Loss::new(format!("delete link '{name}'"), lost))
     };
     if !consent.required(format, loss).await? {

@@ -302,6 +302,28 @@ fn failed_records_never_go_to_a_mirror() {
 }
 
 #[test]
+fn only_a_rabbit_link_is_pinned_again_and_it_forgets_its_progress() {
+    let mut cluster = Cluster::linked();
+    cluster.apply(put("blue", Kind::Rabbit, ""));
+    let (kafka, link) = (cluster.link().id, cluster.image.links.by_name["blue"].id);
+    let repin = |link, source_id: &str| {
+        let source_id = source_id.into();
+        Command::Link(Request::RepinSource { link, source_id })
+    };
+    cluster.refused_whole(repin(kafka, "another"));
+    cluster.done(repin(link, "first"));
+    cluster.done(Command::Link(Request::NoteProgress {
+        link,
+        copied_up_to_ms: 9,
+    }));
+    cluster.refused_whole(repin(link, &"x".repeat(2_000)));
+    cluster.done(repin(link, "second"));
+    let blue = &cluster.image.links.by_name["blue"];
+    assert_eq!(blue.source_id.as_deref(), Some("second"));
+    assert_eq!(blue.copied_up_to_ms, None);
+}
+
+#[test]
 fn the_promotion_of_a_virtual_host_is_final() {
     let mut cluster = Cluster::linked();
     cluster.apply(put("blue", Kind::Rabbit, ""));

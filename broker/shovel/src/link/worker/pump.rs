@@ -11,7 +11,7 @@ use tokio_util::sync::CancellationToken;
 use crate::link::Links;
 use crate::link::line::{Line, Tap};
 use crate::link::protocol::{Pumping, Report};
-use crate::link::stream::Resume;
+use crate::link::stream::{Resume, signature};
 use crate::question::QueueName;
 use crate::transfer::{Destination, LocalQueue, Plan, Progress, State};
 
@@ -125,6 +125,10 @@ impl Slot {
         line: Arc<Line>,
         prefetch: u16,
     ) {
+        // A handover waits for the pump. Otherwise it would acknowledge messages that the final point lacks.
+        let Some(visit) = links.parts.metadata.door().enter() else {
+            return;
+        };
         let (sender, progress) = watch::channel(Progress::default());
         self.earlier += self.progress.borrow().forwarded;
         self.progress = progress;
@@ -155,7 +159,9 @@ impl Slot {
         let (stop, is_stream) = (links.stop.child_token(), setup.is_stream);
         let own_stop = stop.clone();
         let task = tokio::spawn(async move {
+            let _visit = visit;
             let plan = if is_stream {
+                let link = signature(&link, &tap.line.pinned);
                 let finding = Box::pin(Resume::find(&queues, &queue, &link));
                 match own_stop.run_until_cancelled(finding).await {
                     Some(Ok(resume)) => resume.steer(link, tap, sender.subscribe(), plan),
