@@ -1,4 +1,4 @@
-//! A producer's batches for a mirror: refused, or forwarded unchanged to the source.
+//! A producer's batches for a mirror: refused, or checked and forwarded to the source.
 //!
 //! ```text
 //! Kafka front -> verdict -> router (one for each link) -> pipe (a few for each broker of the source) -> source

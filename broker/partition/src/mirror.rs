@@ -1,6 +1,7 @@
 //! The calls with which a link writes to a mirror.
 
 mod old_formats;
+mod screen;
 
 use std::time::Duration;
 
@@ -13,6 +14,7 @@ use crate::driver::{Deletion, Job, MirrorJob};
 use crate::{AppendError, Appended, DeleteError, Handle};
 
 pub use old_formats::convert;
+pub use screen::Screen;
 
 /// The leader of a mirror, after it has written all that was sent to it before.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -6,6 +6,8 @@ use bytes::Bytes;
 use futures::future::BoxFuture;
 use model::TopicPartition;
 
+use crate::mirror::Screen;
+
 /// One batch of a producer that may write to the topic.
 pub struct MirrorWrite {
     pub partition: TopicPartition,
@@ -13,6 +15,8 @@ pub struct MirrorWrite {
     pub timeout: Duration,
     /// Identifies the client's connection. Its batches for one partition keep their order.
     pub connection: usize,
+    /// The checks before the batch is forwarded. `None` for a promoted topic.
+    pub screen: Option<Screen>,
 }
 
 /// One partition's part of a produce response.

@@ -207,7 +207,6 @@ impl World {
             topic: partitions[0].topic,
             phase_epoch: mirror.phase_epoch,
             to,
-            repin: None,
         }])));
         assert_eq!(moved, Reply::Done);
     }

@@ -8,8 +8,8 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 from brokers import Refused
-from confluent_kafka import Consumer, TopicPartition
-from confluent_kafka.admin import AdminClient
+from confluent_kafka import Consumer, KafkaError, TopicPartition
+from confluent_kafka.admin import AclBinding, AclOperation, AclPermissionType, AdminClient, ResourcePatternType, ResourceType
 from link_case import Link, LinkCase, kafka_spec
 from moving import await_finding, await_stop, await_values, commit, committed, member, next_record, numbered, reasons
 from waiting import DEADLINE_S, until
@@ -111,6 +111,46 @@ class FromMillrace(LinkCase):
             self.assertEqual(registry(cluster, "GET", scope), registry(source, "GET", scope))
         self.assertGreater(register(cluster, "own", '"bytes"'), order_id + 1)
 
+        source.topic("late")
+        self.assertIn("late", await_finding(link, "NotMirrored")["message"])
+        self.assertEqual((link.status()["state"], registry(cluster, "GET", "/mode")), ("promoted", {"mode": "READWRITE"}))
+        # A controller that ends right after the promotion leaves this mode behind.
+        registry(cluster, "PUT", "/mode?force=true", {"mode": "IMPORT"})
+        self.assertTrue(link.act("promote")["is_ok"])
+        self.assertEqual(registry(cluster, "GET", "/mode"), {"mode": "READWRITE"})
+        Link(cluster, "old", kafka_spec(source)).put()
+        await_values(cluster, "late", [])
+
+    def test_a_forwarded_batch_obeys_a_schema_check_that_is_set_here(self) -> None:
+        source, cluster = self.source("orders"), self.target()
+        frame = b"\0" + register(cluster, "orders-value", '"long"').to_bytes(4, "big")
+        Link(cluster, "old", kafka_spec(source, writes="forward")).put().await_state("following")
+        cluster.topic("orders", configs={"millrace.schema.check": "payload"})
+        for codec in ("none", "lz4"):
+            producer = cluster.producer({"compression.type": codec})
+            errors: list[Any] = []
+            producer.produce("orders", b"plain" * 100, on_delivery=lambda error, _, errors=errors: errors.append(error))
+            self.assertEqual(producer.flush(DEADLINE_S), 0)
+            self.assertEqual(errors[0].code(), KafkaError.INVALID_RECORD)
+        cluster.produce("orders", [frame + b"\2"])
+        self.assertEqual(source.values("orders"), [*numbered(0, 10), frame + b"\2"])
+
+    def test_the_right_to_read_alone_shows_no_waiting_record(self) -> None:
+        source = self.target(settings={"authorizer.class.name": "StandardAuthorizer", "allow.everyone.if.no.acl.found": "true"})
+        source.topic("orders")
+        source.produce("orders", [b"first"])
+        admin, cluster = AdminClient(source.kafka), self.target()
+
+        def allow(operation: Any) -> None:
+            acl = AclBinding(ResourceType.TOPIC, "orders", ResourcePatternType.LITERAL, "User:*", "*", operation, AclPermissionType.ALLOW)
+            admin.create_acls([acl])[acl].result(DEADLINE_S)
+
+        allow(AclOperation.READ)
+        await_finding(Link(cluster, "old", kafka_spec(source)).put(), "NotCopying")
+        self.assertEqual((source.values("orders"), cluster.values("orders")), ([b"first"], []))
+        allow(AclOperation.DESCRIBE_CONFIGS)
+        await_values(cluster, "orders", [b"first"])
+
     def test_an_id_of_another_schema_is_a_conflict_that_blocks_the_promotion(self) -> None:
         source, cluster = self.source("orders"), self.target()
         self.assertEqual(register(source, "theirs", '"long"'), register(cluster, "ours", '"string"'))
@@ -165,6 +205,13 @@ class FromMillrace(LinkCase):
         self.assertEqual(producer.flush(DEADLINE_S), 0)
         link.act("resume")
         self.assertEqual(await_finding(link, "MissedTombstones")["subject"], "keys")
+        # The poll that has found it logs it before the next one counts this record.
+        producer.produce("keys", b"later", key=b"kept")
+        self.assertEqual(producer.flush(DEADLINE_S), 0)
+        link.await_status("the copy", lambda status: status["copied"] == 2)
+        cluster.kill()
+        cluster.start()
+        await_finding(link, "MissedTombstones")
 
     def test_a_producer_at_the_source_refuses_the_promotion(self) -> None:
         source, cluster = self.source("orders"), self.target()

@@ -75,6 +75,9 @@ pub struct Link {
     pub id: u64,
     pub definition: Definition,
     pub is_paused: bool,
+    /// Its last mirror was promoted. It copies nothing more until its spec changes.
+    #[serde(default)]
+    pub is_finished: bool,
     /// The source's cluster id, from the first contact on.
     pub source_id: Option<Arc<str>>,
     /// Groups that have had a member or a commit here. Their offsets are not copied any more.
@@ -99,6 +102,9 @@ pub struct Mirror {
     pub phase_epoch: u32,
     /// By partition: the source's newest leader epochs that the mirror may have, oldest first.
     pub source_epochs: OrdMap<i32, Vec<SourceEpoch>>,
+    /// The lag has been above the source's `delete.retention.ms`.
+    #[serde(default)]
+    pub has_missed_tombstones: bool,
 }
 
 /// The source's batches from `start` on have this leader epoch.
@@ -193,6 +199,10 @@ pub enum Request {
     },
     /// A leader logs a new epoch of the source before it appends that epoch's first batch. A former leader's note is skipped.
     NoteEpochs(Vec<EpochNote>),
+    /// Sets [`Mirror::has_missed_tombstones`].
+    NoteMissedTombstones {
+        topic: TopicId,
+    },
     ReleaseGroups {
         link: u64,
         groups: Vec<Arc<str>>,
@@ -225,14 +235,6 @@ pub struct Move {
     /// The mirror's present [`Mirror::phase_epoch`].
     pub phase_epoch: u32,
     pub to: Phase,
-    /// With [`Phase::Resyncing`]: the source to follow from now on.
-    pub repin: Option<Pin>,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Pin {
-    pub source_id: Option<Arc<str>>,
-    pub source_topic: Option<Uuid>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

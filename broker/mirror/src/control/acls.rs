@@ -42,18 +42,16 @@ pub(super) async fn wanted(
         true => blocker("MissingRight", "", format!("ACLs are not copied: {error}. Allow the link's user Describe on the cluster.")),
         false => blocker("AclsNotCopied", "", format!("ACLs are not copied: {error}. If the source has no ACLs, turn them off in the link.")),
     })?;
-    let is_linked = |name: &str| {
-        let local = image.topic_names.get(name);
-        let is_own = local.is_some_and(|id| {
-            image
-                .links
-                .mirrors
-                .get(id)
-                .is_none_or(|of| *of.link != *link)
-        });
-        topics.selects(name) && !is_own
-    };
-    Ok(choose(&response.resources, &is_linked))
+    let covers = |name: &str| is_linked(image, link, topics, name);
+    Ok(choose(&response.resources, &covers))
+}
+
+/// A mirror that is excluded later keeps its ACLs. Without its denies, a copied wildcard would open it.
+fn is_linked(image: &Image, link: &str, topics: &NameFilter, name: &str) -> bool {
+    match image.topic_names.get(name) {
+        Some(id) => (image.links.mirrors.get(id)).is_some_and(|of| *of.link == *link),
+        None => topics.selects(name),
+    }
 }
 
 fn read(resource: &DescribeAclsResource, entry: &AclDescription) -> Option<Acl> {
@@ -236,5 +234,17 @@ mod tests {
         let names: Vec<&str> = wanted.iter().map(|acl| &*acl.name).collect();
         assert_eq!(names, ["linked", "g"]);
         assert_eq!(findings.len(), 2);
+    }
+
+    #[test]
+    fn a_mirror_keeps_its_acls_when_it_is_no_longer_selected() {
+        let phase = machine::metadata::link::Phase::Following;
+        let member = super::super::member::Member::example("a", 1, phase);
+        let (mut image, nothing) = (Image::default(), NameFilter::default());
+        image.topic_names.insert(member.name, member.id);
+        image.links.mirrors.insert(member.id, member.mirror);
+        assert!(is_linked(&image, "l", &nothing, "a"));
+        assert!(!is_linked(&image, "other", &nothing, "a"));
+        assert!(!is_linked(&image, "l", &nothing, "b"));
     }
 }

@@ -62,6 +62,11 @@ fn is_own(key: &str) -> bool {
     OWN.iter().any(|start| key.starts_with(start))
 }
 
+/// A check that is set here must not vanish because the source lacks it.
+fn is_schema_check(key: &str) -> bool {
+    key.starts_with("millrace.schema.") || key.starts_with("confluent.")
+}
+
 impl Choice {
     pub(super) fn of(configs: &[SourceConfig]) -> Self {
         let mut choice = Self::default();
@@ -107,6 +112,7 @@ impl Choice {
         let removed = present
             .iter()
             .filter(|(key, _)| !is_own(key) && !is_left_out(key) && !self.copied.contains_key(key))
+            .filter(|(key, _)| !is_schema_check(key))
             .map(|(key, _)| (key.clone(), None));
         let set = (self.copied.iter())
             .filter(|(key, value)| !present.iter().any(|(k, v)| k == *key && v == *value))
@@ -171,6 +177,7 @@ mod tests {
         let present = [
             ("segment.ms", "1000"),
             ("flush.messages", "1"),
+            ("millrace.schema.check", "payload"),
             ("retention.ms", "604800000"),
         ];
         let changes = choice().changes(&present.map(|(key, value)| (key.into(), value.into())));

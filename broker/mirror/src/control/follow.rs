@@ -171,6 +171,13 @@ impl Control {
             .get(name)
             .and_then(|link| link.copied_up_to_ms);
         (watch.observed.lock()).advance(&members, &progress, logged_ms, self.metadata.now_ms());
+        let missed = watch.observed.lock().unlogged_misses(&members);
+        for topic in missed {
+            let command = link_command(Request::NoteMissedTombstones { topic });
+            if self.submit(command).await.is_err() {
+                break;
+            }
+        }
     }
 
     /// The source, its last catalog, and the mirrors that copy from it now. `None` unless the last poll reached the pinned cluster.
@@ -181,7 +188,7 @@ impl Control {
     ) -> Option<(Source, Arc<Catalog>, Vec<Member>)> {
         let (_, link) = self
             .link(&session.name)
-            .filter(|(_, link)| !link.is_paused)?;
+            .filter(|(_, link)| !link.is_paused && !link.is_finished)?;
         let catalog = watch.observed.lock().current_catalog()?;
         catalog
             .is_cluster(link.source_id.as_deref())

@@ -120,6 +120,10 @@ impl Track {
             .map(|here| here.end.saturating_sub(here.start)))
     }
 
+    pub(super) fn has_missed_tombstones(&self) -> bool {
+        self.tombstone_lag_ms.is_some()
+    }
+
     /// `known_ms` is the link's logged progress. It stands in after a change of the controller.
     pub(super) fn risks(
         &mut self,

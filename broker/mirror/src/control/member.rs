@@ -7,7 +7,7 @@ use machine::metadata::image::Image;
 use machine::metadata::link::{Mirror, Move, Phase};
 use model::{TopicId, TopicPartition};
 
-use super::finding::blocker;
+use super::finding::{blocker, warning};
 
 #[derive(Clone, Debug)]
 pub(super) struct Member {
@@ -102,8 +102,14 @@ impl Member {
             topic: self.id,
             phase_epoch: self.mirror.phase_epoch,
             to,
-            repin: None,
         }
+    }
+
+    pub(super) fn missed_tombstones(&self) -> Option<LinkFinding> {
+        self.mirror.has_missed_tombstones.then(|| {
+            let message = format!("The lag of '{}' has been above its delete.retention.ms. The mirror may keep keys that the source has deleted. Delete the topic here to copy it again.", self.name);
+            warning("MissedTombstones", &self.name, message)
+        })
     }
 
     /// The cause of its stop.
@@ -131,6 +137,7 @@ impl Member {
                 phase,
                 phase_epoch: 1,
                 source_epochs: Default::default(),
+                has_missed_tombstones: false,
             }),
         }
     }

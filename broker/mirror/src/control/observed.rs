@@ -148,6 +148,9 @@ impl Observed {
                 findings.extend(track.risks(&member.name, retention, logged_ms, now_ms));
                 findings.extend(led().flatten().flat_map(|of| of.notes.iter().cloned()));
             }
+            if !member.is_copying() || !track.has_missed_tombstones() {
+                findings.extend(member.missed_tombstones());
+            }
             self.tracks.insert(member.id, track);
             self.retention.insert(member.id, retention);
         }
@@ -159,6 +162,15 @@ impl Observed {
         if !self.lacks_mirrors() {
             self.copied_up_to_ms = self.copied_up_to_ms.max(copied_ms);
         }
+    }
+
+    /// The mirrors that have missed tombstones, unless the image says so already.
+    pub(super) fn unlogged_misses(&self, members: &[Member]) -> Vec<TopicId> {
+        let unlogged = members.iter().filter(|of| {
+            let track = self.tracks.get(&of.id);
+            !of.mirror.has_missed_tombstones && track.is_some_and(Track::has_missed_tombstones)
+        });
+        unlogged.map(|of| of.id).collect()
     }
 
     /// Whether a selected topic has no mirror yet.

@@ -49,9 +49,10 @@ impl Control {
                 .all(Member::is_promoted)
             {
                 findings.retain(|finding| !finding.is_blocking);
-                self.end_import_after(link).await;
             }
         }
+        // A former controller may have ended between the promotion and this step.
+        self.end_import_after(link).await;
         let done = format!(
             "Promoted {}. Producers write here now.",
             counted(chosen.len(), "topic")

@@ -71,6 +71,7 @@ impl Promotion<'_> {
             Ok(progress) => readiness::no_open_transaction(&self.members, &progress),
             Err(findings) => findings,
         };
+        findings.extend(self.members.iter().filter_map(Member::missed_tombstones));
         findings.extend(self.readers().await);
         findings.extend(
             self.control

@@ -113,6 +113,9 @@ impl Control {
                 catalog.other_cluster(link.source_id.as_deref()),
             )];
         }
+        if link.is_finished {
+            return not_mirrored(&plan.create).into_iter().collect();
+        }
         // Only `check` names the internal topics, because nearly every source has some.
         let mut findings = plan.findings;
         findings.retain(|finding| finding.is_blocking);
@@ -286,6 +289,19 @@ impl Control {
 
 /// The reason of a finding about a selected topic that has no mirror yet.
 pub(super) const NOT_CREATED: &str = "NotCreated";
+
+/// The reason of a finding about selected topics that a finished link leaves at the source.
+pub(super) const NOT_MIRRORED: &str = "NotMirrored";
+
+fn not_mirrored(topics: &[String]) -> Option<LinkFinding> {
+    (!topics.is_empty()).then(|| {
+        let message = format!(
+            "The link has finished, so it does not copy {}. To copy them, change the link's spec, or delete the link and create it again.",
+            listed(topics)
+        );
+        warning(NOT_MIRRORED, "", message)
+    })
+}
 
 impl Reconciler {
     /// The mirrors whose topics are deleted, and findings about those that the source only hides.

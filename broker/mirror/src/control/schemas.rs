@@ -27,7 +27,7 @@ pub(super) fn is_wanted(image: &Image) -> bool {
     image.links.by_name.iter().any(|(name, link)| {
         Session::of(name, link).is_some_and(|session| session.spec.registry.is_some()) && {
             let members = members(image, name);
-            members.is_empty() || !members.iter().all(Member::is_promoted)
+            !link.is_finished && (members.is_empty() || !members.iter().all(Member::is_promoted))
         }
     })
 }

@@ -11,6 +11,7 @@ use super::lag::Track;
 use super::member::{Member, members};
 use super::observed::{Observed, Part};
 use super::protocol::Question;
+use super::reconcile::NOT_MIRRORED;
 use crate::client::Error;
 
 const STATUS_TIMEOUT: Duration = Duration::from_secs(3);
@@ -60,7 +61,8 @@ impl Observed {
                 .count()
         };
         let topics = |state| counted(count(state), "topic");
-        if !members.is_empty() && count(LinkState::Promoted) == members.len() {
+        let is_finished = link.is_some_and(|link| link.is_finished);
+        if is_finished || (!members.is_empty() && count(LinkState::Promoted) == members.len()) {
             return (
                 LinkState::Promoted,
                 "Every topic is promoted. Delete the link when the source is no longer used."
@@ -123,11 +125,13 @@ impl Observed {
             .collect();
         let (state, message) = self.state(link, &members);
         let is_done = state == LinkState::Promoted;
-        let parts = self
-            .findings
-            .iter()
-            .filter(|(part, _)| !is_done || **part == Part::Ends);
-        let findings = parts.flat_map(|(_, findings)| findings.iter().cloned());
+        let mut findings = Vec::new();
+        for (part, of_part) in &self.findings {
+            let shown = of_part
+                .iter()
+                .filter(|of| !is_done || *part == Part::Ends || of.reason == NOT_MIRRORED);
+            findings.extend(shown.cloned());
+        }
         let copied_ms = self
             .copied_up_to_ms
             .max(link.and_then(|link| link.copied_up_to_ms));
@@ -142,7 +146,7 @@ impl Observed {
             remaining: total(|member| member.remaining),
             copied: total(|member| member.copied),
             offsets_age_seconds: age(self.offsets_ms),
-            findings: named(findings.collect(), NAMES_MAX),
+            findings: named(findings, NAMES_MAX),
             members,
         }
     }

@@ -110,7 +110,6 @@ impl Routing {
             topic,
             phase_epoch: mirror.phase_epoch,
             to: Phase::Stopped(stop),
-            repin: None,
         }]);
         metadata.submit(Command::Link(request)).await.is_ok()
     }

@@ -1,6 +1,6 @@
 //! The answers to a mirror's producers. Clients act on the codes, so each constructor gives the reason for its own.
 
-use broker_partition::MirrorAnswer;
+use broker_partition::{AppendError, MirrorAnswer};
 use kafka_wire::ErrorCode;
 use kafka_wire::messages::produce::PartitionProduceResponse;
 
@@ -36,6 +36,15 @@ pub(super) fn unknown(message: impl Into<String>) -> MirrorAnswer {
 
 pub(super) fn behind_gap() -> MirrorAnswer {
     again("an earlier batch of the producer must be sent again first")
+}
+
+/// The codes are those of a local append.
+pub(super) fn of_screen(error: &AppendError) -> MirrorAnswer {
+    let code = match error {
+        AppendError::CorruptMessage => ErrorCode::CorruptMessage,
+        _ => ErrorCode::InvalidRecord,
+    };
+    failed(code, error.to_string())
 }
 
 pub(super) fn is_unknown(answer: &MirrorAnswer) -> bool {

@@ -31,7 +31,7 @@ pub(super) async fn is_expected(image: Arc<Image>, sources: &Sources, topic: &st
 fn selecting(image: &Image, topic: &str) -> Vec<Arc<str>> {
     let links = image.links.by_name.iter().filter(|(_, link)| {
         let spec = broker_outbound::link_spec(link).and_then(|spec| spec.kafka);
-        spec.is_some_and(|spec| spec.topics.selects(topic))
+        !link.is_finished && spec.is_some_and(|spec| spec.topics.selects(topic))
     });
     links.map(|(name, _)| name.clone()).collect()
 }

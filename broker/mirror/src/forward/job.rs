@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 
+use broker_partition::mirror::Screen;
 use broker_partition::{MirrorAnswer, MirrorWrite};
 use bytes::Bytes;
 use model::TopicPartition;
@@ -59,6 +60,9 @@ pub(super) struct Job {
     pub(super) batch: Bytes,
     /// All batches of one producer have the same lane.
     pub(super) lane: u64,
+    /// The size in the [`Load`]. The checks may change that of `batch`.
+    counted_bytes: usize,
+    screen: Option<Screen>,
     forwarder: Forwarder,
     position: Option<Position>,
     deadline: Instant,
@@ -84,12 +88,31 @@ impl Job {
             target,
             batch: write.batch.clone(),
             lane: hasher.finish() % LANES,
+            counted_bytes: write.batch.len(),
+            screen: write.screen.clone(),
             forwarder,
             position: Position::of(write.partition, header),
             deadline,
             answer: Some(answer),
         };
         (job, answered)
+    }
+
+    /// The job, if its records pass this cluster's checks. Otherwise it is answered.
+    pub(super) async fn screened(mut self) -> Option<Self> {
+        let Some(screen) = self.screen.take() else {
+            return Some(self);
+        };
+        let batch = self.batch.clone();
+        match screen.pass(batch).await {
+            Ok(Some(batch)) => {
+                self.batch = batch;
+                return Some(self);
+            }
+            Ok(None) => self.finish(answer::again("the records cannot be checked now")),
+            Err(error) => self.finish(answer::of_screen(&error)),
+        }
+        None
     }
 
     /// The job, if it may be sent now. Otherwise it is answered.
@@ -124,6 +147,6 @@ impl Job {
 impl Drop for Job {
     fn drop(&mut self) {
         let load = &mut self.forwarder.0.state.lock().load;
-        load.remove(self.partition, self.batch.len());
+        load.remove(self.partition, self.counted_bytes);
     }
 }

@@ -47,6 +47,7 @@ async fn run(forwarder: Forwarder, link: Arc<str>, mut jobs: mpsc::UnboundedRece
             }
             continue;
         }
+        let round = screened(round).await;
         let is_reached = match forwarder.0.sources.of(&link).await {
             Ok(source) => {
                 routes.take_if(|routes: &mut Routes| !routes.source.is_same(&source));
@@ -66,6 +67,16 @@ async fn run(forwarder: Forwarder, link: Arc<str>, mut jobs: mpsc::UnboundedRece
             sleep(BACKOFF).await;
         }
     }
+}
+
+/// Keeps the order of the jobs that pass.
+async fn screened(jobs: Vec<Job>) -> Vec<Job> {
+    let mut passed = Vec::with_capacity(jobs.len());
+    for job in jobs {
+        let job = job.screened().await;
+        passed.extend(job);
+    }
+    passed
 }
 
 pub(super) fn fail(job: Job, cause: &str) {

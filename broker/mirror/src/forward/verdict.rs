@@ -164,6 +164,7 @@ mod tests {
             phase,
             phase_epoch: 0,
             source_epochs: Default::default(),
+            has_missed_tombstones: false,
         };
         match check_phase(&mirror, forwards) {
             Ok(()) => "forward",

@@ -3,13 +3,14 @@
 use std::sync::Arc;
 
 use broker_partition::MirrorWrite;
+use broker_partition::mirror::Screen;
 use futures::future::BoxFuture;
 use kafka_wire::messages::produce::{PartitionProduceData, PartitionProduceResponse};
 use kafka_wire::{ErrorCode, Str};
 use machine::metadata::image::Image;
 use model::TopicPartition;
 
-use super::{LEADER_HINTS_FROM, Terms, hint};
+use super::{LEADER_HINTS_FROM, Terms, hint, inspector};
 use crate::{Front, directory};
 
 /// `None` if the batch takes the usual way: the topic is promoted, or the request is faulty.
@@ -26,6 +27,10 @@ pub(super) fn write(
         batch: data.records.clone()?.into_bytes(),
         timeout: terms.timeout,
         connection: Arc::as_ptr(terms.producer).addr(),
+        screen: image.links.mirror(target.topic).map(|_| Screen {
+            inspector: inspector::of(front, image, target.topic, terms.producer),
+            pool: front.roster.readers().clone(),
+        }),
     })?;
     let leader =
         hint(known.leader, known.leader_epoch.0).filter(|_| terms.version >= LEADER_HINTS_FROM);

@@ -27,6 +27,7 @@ pub(super) fn create(image: &mut Image, new: NewMirror) -> Result<Reply, Refusal
         phase: Phase::Following,
         phase_epoch: 0,
         source_epochs: OrdMap::new(),
+        has_missed_tombstones: false,
     };
     if let Some(topic) = image.topics.get(&new.id) {
         let is_repeated = *topic.name == *new.name && image.links.mirrors.contains_key(&new.id);

@@ -1,5 +1,6 @@
 //! Moves mirrors from one phase to another.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use imbl::OrdMap;
@@ -7,7 +8,7 @@ use model::{Offset, TopicId};
 
 use super::super::command::Refusal;
 use super::super::image::{Image, Topic};
-use super::{Cause, Links, Mirror, Move, Phase, Pin, Stop, rules};
+use super::{Cause, Links, Mirror, Move, Phase, Stop};
 
 /// A longer message is cut, because a refusal would leave the mirror running.
 const MESSAGE_BYTES_MAX: usize = 2 << 10;
@@ -16,9 +17,24 @@ const AFTER_CUT: &str = "a forced recovery may have lost a promotion of this mir
 
 pub(super) fn move_all(image: &mut Image, moves: Vec<Move>) -> Result<(), Refusal> {
     let mut links = image.links.clone();
+    let mut promoting = BTreeSet::<Arc<str>>::new();
     for step in moves {
+        if step.to.is_promoted() {
+            promoting.extend(
+                links
+                    .mirrors
+                    .get(&step.topic)
+                    .map(|of| Arc::clone(&of.link)),
+            );
+        }
         let topic = image.topics.get(&step.topic);
         move_one(&mut links, topic.ok_or(Refusal::UnknownTopic)?, step)?;
+    }
+    for name in promoting {
+        let is_finished = links.mirrors_of(&name).next().is_none();
+        if let Some(link) = links.by_name.get_mut(&name) {
+            Arc::make_mut(link).is_finished = is_finished;
+        }
     }
     image.links = links;
     Ok(())
@@ -30,9 +46,6 @@ fn move_one(links: &mut Links, topic: &Topic, step: Move) -> Result<(), Refusal>
     check(mirror, topic, &step, has_link)
         .map_err(|problem| Refusal::InUse(format!("the mirror '{}' {problem}", topic.name)))?;
     let mut mirror = Mirror::clone(mirror);
-    if let Some(pin) = step.repin {
-        repin(links, &mut mirror, pin)?;
-    }
     enter(&mut mirror, step.to);
     links.mirrors.insert(topic.id, Arc::new(mirror));
     Ok(())
@@ -64,8 +77,6 @@ fn check(mirror: &Mirror, topic: &Topic, step: &Move, has_link: bool) -> Result<
         Phase::Resyncing { from } if !from.keys().all(is_partition) => {
             "lacks a partition that the resync names"
         }
-        Phase::Resyncing { .. } => return Ok(()),
-        _ if step.repin.is_some() => "changes its source only in a resync",
         _ => return Ok(()),
     };
     Err(problem.to_owned())
@@ -106,21 +117,6 @@ fn state(phase: &Phase) -> &'static str {
         Phase::FailingOver => "is failing over",
         Phase::Promoted { .. } => "is promoted",
     }
-}
-
-/// The link follows the new cluster too. Its other mirrors keep their pins, so they need a resync of their own.
-fn repin(links: &mut Links, mirror: &mut Mirror, pin: Pin) -> Result<(), Refusal> {
-    if let Some(source_id) = &pin.source_id {
-        rules::check_source_id(source_id)?;
-        if let Some(link) = links.by_name.get_mut(&mirror.link) {
-            Arc::make_mut(link).source_id = Some(Arc::clone(source_id));
-        }
-    }
-    if (&mirror.source_id, mirror.source_topic) != (&pin.source_id, pin.source_topic) {
-        mirror.source_epochs.clear();
-    }
-    (mirror.source_id, mirror.source_topic) = (pin.source_id, pin.source_topic);
-    Ok(())
 }
 
 fn enter(mirror: &mut Mirror, to: Phase) {

@@ -46,6 +46,10 @@ pub(in crate::metadata) fn carry_out(
                 mirrors::note_epoch(image, note);
             }
         }
+        Request::NoteMissedTombstones { topic } => {
+            let mirror = image.links.mirrors.get_mut(&topic);
+            Arc::make_mut(mirror.ok_or(Refusal::UnknownTopic)?).has_missed_tombstones = true;
+        }
         Request::ReleaseGroups { link, groups } => change(image, link, |of| release(of, groups))?,
         Request::NoteAcls {
             link,
@@ -127,6 +131,7 @@ fn created(image: &Image, definition: Definition, has_mirrors: bool) -> Result<L
         id: image.revision(),
         definition,
         is_paused: false,
+        is_finished: false,
         source_id: None,
         released_groups: OrdSet::new(),
         copied_acls: OrdSet::new(),
@@ -146,6 +151,7 @@ fn altered(before: &Link, definition: Definition, has_mirrors: bool) -> Result<L
         definition,
         ..before.clone()
     };
+    link.is_finished &= link.definition.spec == before.definition.spec;
     // Without a mirror no offset depends on the source, so a wrong address can be corrected.
     if !has_mirrors && link.definition.spec != before.definition.spec {
         link.source_id = None;
@@ -199,14 +205,14 @@ fn pin(link: &mut Link, source_id: Arc<str>) -> Result<(), Refusal> {
 fn repin(link: &mut Link, source_id: Arc<str>) -> Result<(), Refusal> {
     if link.definition.kind != Kind::Rabbit {
         return Err(Refusal::InvalidArgument(
-            "a Kafka link changes its source in the resync of a mirror".to_owned(),
+            "a Kafka link keeps its source; delete the link and create it again".to_owned(),
         ));
     }
     (link.source_id, link.copied_up_to_ms) = (None, None);
     pin(link, source_id)
 }
 
-pub(super) fn check_source_id(source_id: &str) -> Result<(), Refusal> {
+fn check_source_id(source_id: &str) -> Result<(), Refusal> {
     if source_id.len() > SOURCE_ID_BYTES_MAX {
         return Err(Refusal::InvalidArgument(format!(
             "the source's cluster id has more than {SOURCE_ID_BYTES_MAX} bytes"

@@ -4,7 +4,7 @@ use model::{Epoch, Offset, TopicPartition};
 use super::*;
 use crate::metadata::changes::Changes;
 use crate::metadata::link::{
-    self, Cause, Definition, EpochNote, Kind, Link, Mirror, Move, NewMirror, Phase, Pin, Request,
+    self, Cause, Definition, EpochNote, Kind, Link, Mirror, Move, NewMirror, Phase, Request,
     SourceEpoch, Stop,
 };
 use crate::metadata::{failure, recovery, restore};
@@ -93,7 +93,6 @@ impl Cluster {
             topic,
             phase_epoch: self.mirror(topic).phase_epoch,
             to,
-            repin: None,
         }
     }
 

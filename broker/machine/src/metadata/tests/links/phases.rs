@@ -125,9 +125,9 @@ fn only_the_leader_of_a_copying_mirror_notes_epochs() {
 }
 
 #[test]
-fn a_resync_forgets_the_epochs_that_it_discards_and_may_change_the_source() {
+fn a_resync_forgets_the_epochs_that_it_discards() {
     let mut cluster = Cluster::linked();
-    let (topic, other) = (cluster.add_mirror("a"), cluster.add_mirror("b"));
+    let topic = cluster.add_mirror("a");
     log(&mut cluster, topic, &[(1, 0), (2, 10)]);
     let unknown = cluster.step(topic, resyncing(2, 0));
     cluster.refused_whole(Command::Link(Request::Move(vec![unknown])));
@@ -135,23 +135,19 @@ fn a_resync_forgets_the_epochs_that_it_discards_and_may_change_the_source() {
     assert_eq!(epochs(&cluster, topic).len(), 2);
     cluster.enter(topic, Phase::Following);
     assert_eq!(epochs(&cluster, topic), [(1, 0)]);
+}
 
-    let repinning = |cluster: &Cluster, to| {
-        let pin = Pin {
-            source_id: Some("new".into()),
-            source_topic: None,
-        };
-        Command::Link(Request::Move(vec![Move {
-            repin: Some(pin),
-            ..cluster.step(topic, to)
-        }]))
-    };
-    cluster.refused_whole(repinning(&cluster, PROMOTING));
-    cluster.done(repinning(&cluster, resyncing(0, 0)));
-    assert!(epochs(&cluster, topic).is_empty());
-    assert_eq!(cluster.link().source_id.as_deref(), Some("new"));
-    assert_eq!(cluster.mirror(topic).source_id.as_deref(), Some("new"));
-    assert_eq!(cluster.mirror(other).source_id.as_deref(), Some("source"));
+#[test]
+fn the_last_promotion_finishes_a_link_until_its_spec_changes() {
+    let mut cluster = Cluster::linked();
+    let (first, last) = (cluster.add_mirror("a"), cluster.add_mirror("b"));
+    cluster.promote(first);
+    assert!(!cluster.link().is_finished);
+    cluster.promote(last);
+    cluster.apply(put("old", Kind::Kafka, "{}"));
+    assert!(cluster.link().is_finished);
+    cluster.apply(put("old", Kind::Kafka, "wider"));
+    assert!(!cluster.link().is_finished);
 }
 
 #[test]
