@@ -57,7 +57,8 @@ impl Tier {
     /// they stay until the store has their release too.
     pub fn needed_from(&self) -> Offset {
         let waits_from = self.manifest.and_then(|of| of.waits_from).map(Offset);
-        waits_from.map_or(self.end(), |from| from.max(self.start).min(self.end()))
+        let end = self.end();
+        waits_from.map_or(end, |from| from.max(self.start).min(end))
     }
 
     /// Whether a new manifest has every record from the start to at least the present end.
