@@ -68,7 +68,10 @@ pub(super) async fn fail_over(admin: &Admin, format: Format, consent: Consent) -
         let point = cluster
             .point
             .filter(|_| cluster.phase == RestorePhase::Following);
-        let since = point.map_or("its newest point".to_owned(), |of| super::time(of.time_ms));
+        let since = point.map_or_else(
+            || "its newest point".to_owned(),
+            |of| super::time(of.time_ms),
+        );
         let lost = format!("at most the primary's writes after {since}");
         Ok(Loss::new("start the standby without its primary", lost))
     };
