@@ -27,7 +27,6 @@ mod error;
 mod exchange;
 mod finalizer;
 mod lease;
-mod link;
 mod metrics;
 mod parsed;
 mod pki;

@@ -28,7 +28,6 @@ mod details;
 mod failure;
 mod figures;
 mod kafka;
-mod link;
 mod message;
 mod owner;
 mod rebalance;

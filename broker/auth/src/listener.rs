@@ -72,11 +72,6 @@ impl Listener {
 
     /// Without TLS, SASL or ACLs.
     pub fn plain(kind: Kind) -> Arc<Self> {
-        Self::in_process(kind, false)
-    }
-
-    /// For a client inside the broker, which needs neither TLS nor SASL.
-    pub fn in_process(kind: Kind, checks_acls: bool) -> Arc<Self> {
         Arc::new(Self {
             name: format!("{kind:?}").to_uppercase().into(),
             kind,
@@ -85,7 +80,7 @@ impl Listener {
             transport: Transport::Plain,
             mechanisms: Vec::new(),
             reauth_after: Vec::new(),
-            checks_acls,
+            checks_acls: false,
             routes_by_sni: false,
             proxies: Proxies::default(),
             rules: Rules::default(),

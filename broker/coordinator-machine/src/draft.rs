@@ -84,7 +84,6 @@ impl<'a> Draft<'a> {
             | Command::CreateShareGroup
             | Command::Reset(_)
             | Command::Start(_)
-            | Command::Copy(_)
             | Command::CommitSource(_) => {}
         }
         self.finish()

@@ -29,7 +29,6 @@
 
 mod command;
 mod config;
-mod copy;
 mod draft;
 mod inspect;
 mod join;
@@ -60,7 +59,6 @@ use std::sync::Arc;
 
 pub use command::{Command, Commit, CommitPartition, Heartbeat, Join, Leave, Leaving, Sync};
 pub use config::Config;
-pub use copy::{CopiedOffset, CopyOutcome, OffsetCopy};
 pub use inspect::{Description, Listed, MemberDescription};
 pub use member::Protocol;
 pub use modern::{

@@ -22,7 +22,6 @@ pub enum Reply {
     PatternTopics,
     Reset(Result<super::ResetPlan, super::ResetRefusal>),
     Start,
-    Copy(super::CopyOutcome),
     /// The standing of the group id after the command.
     CreateShareGroup(super::ShareGroupStatus),
 }

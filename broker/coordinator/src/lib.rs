@@ -12,7 +12,6 @@
 
 mod cluster;
 mod config;
-mod copied;
 mod groups;
 mod lag;
 mod listing;
@@ -43,7 +42,6 @@ use tokio::sync::watch;
 
 pub use cluster::Timeouts;
 pub use config::Config;
-pub use copied::{Arrival, OffsetSource};
 pub use groups::TOPIC as OFFSETS_TOPIC;
 pub use lag::{NAME_PRODUCERS, Report};
 pub use listing::Incomplete;
@@ -92,7 +90,6 @@ struct Inner {
     report: watch::Sender<Arc<Report>>,
     share_state: std::sync::OnceLock<Arc<dyn ShareState>>,
     leaders: std::sync::OnceLock<partition::leaders::Leaders>,
-    offset_source: std::sync::OnceLock<std::sync::Weak<dyn OffsetSource>>,
 }
 
 impl Coordinators {
@@ -119,7 +116,6 @@ impl Coordinators {
             report: watch::Sender::default(),
             share_state: std::sync::OnceLock::new(),
             leaders: std::sync::OnceLock::new(),
-            offset_source: std::sync::OnceLock::new(),
         }));
         mesh.serve(
             Service::Coordinator,
@@ -135,9 +131,6 @@ impl Coordinators {
     pub async fn submit(&self, group: &GroupId, command: Command) -> Result<Reply, Unavailable> {
         if matches!(command, Command::Delete) {
             self.before_delete(group).await?;
-        }
-        if copied::is_join(&command) {
-            self.before_join(group).await?;
         }
         self.0.groups.submit(group, Input::Group(command)).await
     }

@@ -38,7 +38,6 @@ use unclean::UncleanElections;
 mod applied;
 mod config;
 mod contact;
-mod door;
 mod elections;
 mod followers;
 mod forwarding;
@@ -60,7 +59,6 @@ mod voters;
 
 pub use config::Config;
 pub use contact::Contact;
-pub use door::{Door, Visit};
 pub use elections::LogEnds;
 pub use growth::Growth;
 pub use leadership::Leadership;
@@ -107,7 +105,6 @@ struct Inner {
     unclean: UncleanElections,
     validator: std::sync::OnceLock<Validator>,
     barrier: Barrier,
-    door: Door,
     at_cut: replica::AtCut,
 }
 
@@ -144,7 +141,6 @@ impl Handle {
             unclean: UncleanElections::default(),
             validator: std::sync::OnceLock::new(),
             barrier: Barrier::default(),
-            door: Door::default(),
             at_cut: replica::AtCut::default(),
         }))
     }
@@ -207,7 +203,6 @@ impl Handle {
         let handle = Self(Arc::new(Inner {
             validator: std::sync::OnceLock::new(),
             barrier: groups.barrier().clone(),
-            door: Door::default(),
             at_cut,
             this: mesh.this_broker(),
             image,
@@ -456,11 +451,6 @@ impl Handle {
     /// The barrier that all logs of this broker pass.
     pub fn barrier(&self) -> &Barrier {
         &self.0.barrier
-    }
-
-    /// The door that all clients of this broker pass.
-    pub fn door(&self) -> &Door {
-        &self.0.door
     }
 
     pub fn this_broker(&self) -> BrokerId {

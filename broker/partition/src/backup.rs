@@ -4,7 +4,6 @@
 //! cut costs a driver nothing for an idle partition.
 
 mod excerpt;
-mod followed;
 mod restoration;
 
 use std::sync::Arc;
@@ -16,7 +15,6 @@ use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
 pub use self::excerpt::Excerpt;
-pub use self::followed::Followed;
 pub use self::restoration::Restoration;
 use crate::driver::{Job, Mailbox};
 use crate::handle::Shared;

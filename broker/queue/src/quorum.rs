@@ -185,8 +185,7 @@ impl Hosted {
         let mut stats = host::stats(&self.machine, now_ms);
         stats.held_letters = self.held_letters();
         let oldest = super::skew::oldest(&self.machine, now_ms);
-        let is_awaited = self.machine.has_waiting_consumer();
-        metrics.observe(&self.labels, &stats, oldest, &self.counts, is_awaited);
+        metrics.observe(&self.labels, &stats, oldest, &self.counts);
         metrics.observe_consumers(&self.labels, &self.machine);
     }
 }

@@ -391,8 +391,7 @@ impl Local {
         self.holding.settle(self.settled());
         let mut left = GO_BYTES_MAX;
         for _ in 0..BATCHES_MAX {
-            // The source of a mirror hands the records over, and the link copies that.
-            if !self.machine.is_leading() || self.fault.is_some() || self.machine.is_mirror() {
+            if !self.machine.is_leading() || self.fault.is_some() {
                 self.holding.ahead = Ahead::default();
                 return effects;
             }

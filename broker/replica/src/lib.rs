@@ -22,7 +22,6 @@ mod delivering;
 mod fault;
 mod holding;
 mod local;
-mod mirroring;
 mod open;
 mod producers;
 mod proposal;

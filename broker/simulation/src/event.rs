@@ -69,10 +69,6 @@ pub(crate) enum Job {
     Remove {
         partition: TopicPartition,
     },
-    /// The next step of a mirror.
-    Mirror {
-        partition: TopicPartition,
-    },
     /// The next step of a compaction.
     Compact {
         partition: TopicPartition,
@@ -174,7 +170,6 @@ pub(crate) enum Event {
     Consumer(usize),
     Transactor(usize),
     // The administrator, and the timer of the cleaners.
-    Mirror,
     Reassign,
     Compact,
     MaintainTier,

@@ -31,7 +31,6 @@ mod remainder;
 mod resource;
 mod routing;
 mod shape;
-mod shovels;
 mod stated;
 mod strimzi;
 #[cfg(test)]
@@ -163,7 +162,6 @@ fn take(all: &mut Collected<'_>, resource: &Resource) -> Result<(), Problem> {
         (RABBITMQ, "Binding") => topology::binding,
         (RABBITMQ, "Vhost") => topology::vhost,
         (RABBITMQ, "Policy" | "OperatorPolicy") => topology::policy,
-        (RABBITMQ, "Shovel" | "Federation") => shovels::resource,
         (RABBITMQ, "User") => access::user,
         (RABBITMQ, "Permission" | "TopicPermission") => access::permission,
         _ => {

@@ -8,7 +8,6 @@ use crds::condition::READY;
 use crds::consumer_group::ConsumerGroup;
 use crds::event_contract::EventContract;
 use crds::exchange::Exchange;
-use crds::link::Link;
 use crds::queue::Queue;
 use crds::restore::Restore;
 use crds::schema::Schema;
@@ -108,7 +107,6 @@ impl Cluster {
             ApiResource::erase::<EventContract>(&()),
             ApiResource::erase::<Backup>(&()),
             ApiResource::erase::<Restore>(&()),
-            ApiResource::erase::<Link>(&()),
         ];
         let (mut all, params) = (Vec::<DynamicObject>::new(), ListParams::default());
         let spec = &self.object.spec;

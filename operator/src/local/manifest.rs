@@ -16,7 +16,6 @@ use crds::broker_cluster::BrokerCluster;
 use crds::consumer_group::ConsumerGroup;
 use crds::event_contract::EventContract;
 use crds::exchange::Exchange;
-use crds::link::Link;
 use crds::queue::Queue;
 use crds::restore::Restore;
 use crds::schema::Schema;
@@ -28,7 +27,6 @@ mod brokers;
 mod document;
 mod foreign;
 mod grouping;
-mod links;
 mod metadata;
 mod problem;
 pub mod raw;
@@ -66,7 +64,6 @@ pub struct Manifests {
     pub contracts: Vec<Located<EventContract>>,
     pub backups: Vec<Located<Backup>>,
     pub restores: Vec<Located<Restore>>,
-    pub links: Vec<Located<Link>>,
     /// Those of all files, whichever cluster they are for.
     secrets: Arc<Secrets>,
     config_maps: Arc<Vec<Document>>,
@@ -152,7 +149,6 @@ fn read_grouped(
         manifests.secrets = Arc::clone(&secrets);
         in_use.extend(manifests.secrets_in_use());
         in_use.extend(manifests.store_secrets_in_use());
-        in_use.extend(manifests.link_secrets_in_use());
     }
     if let Some(first) = clusters.first_mut() {
         first.skipped = found.skipped;
@@ -241,7 +237,6 @@ impl Manifests {
             + self.contracts.len()
             + self.backups.len()
             + self.restores.len()
-            + self.links.len()
     }
 
     #[must_use]

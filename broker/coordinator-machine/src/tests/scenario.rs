@@ -462,7 +462,6 @@ fn print_reply(reply: &Reply) -> String {
         | Reply::PatternTopics
         | Reply::CreateShareGroup(_)
         | Reply::Reset(_)
-        | Reply::Copy(_)
         | Reply::Start => {
             format!("{reply:?}")
         }

@@ -1,7 +1,6 @@
 use std::collections::BTreeMap;
 
 mod cluster_state;
-mod links;
 
 use api::admin::{
     Binding, ConfigChanges, Destination, ErrorCode, ExchangeKind, ExchangeSpec, Outcome,
@@ -26,7 +25,6 @@ struct Served {
     started: watch::Sender<bool>,
     stopping: CancellationToken,
     _stop: tokio_util::sync::DropGuard,
-    _disk: tempfile::TempDir,
 }
 
 async fn serve_it() -> Served {
@@ -111,9 +109,7 @@ async fn serve_it() -> Served {
         dir: "/nowhere".into(),
         stop: stopping.clone(),
     });
-    let disk = tempfile::tempdir().unwrap();
     let parts = Parts {
-        links: links::parts(&metadata, disk.path()),
         stream_defaults: Defaults::of(&config, 32 << 20),
         config,
         metadata: metadata.clone(),
@@ -154,7 +150,6 @@ async fn serve_it() -> Served {
         started,
         stopping,
         _stop: stop.drop_guard(),
-        _disk: disk,
     }
 }
 

@@ -20,7 +20,6 @@ mod connection;
 mod consume;
 mod direct;
 mod direct_reply;
-mod in_process;
 mod memory_charge;
 mod metrics;
 mod outage;
@@ -47,7 +46,6 @@ use tokio_util::sync::CancellationToken;
 pub use config::Config;
 pub use direct::{Direct, Got, NewExchange};
 pub use direct_reply::Replies;
-pub use in_process::connect_in_process;
 pub use metrics::Metrics;
 pub use tracking::Tracking;
 
@@ -131,10 +129,7 @@ pub fn serve(
                         listener: listener.clone(),
                         address,
                     };
-                    let arrival = connection::Arrival::Socket(stream);
-                    let own = stop.child_token();
-                    let run = connection::run(arrival, origin, pending, front.clone(), own.clone());
-                    front.metadata.door().escort(run, move || own.cancel())
+                    connection::run(stream, origin, pending, front.clone(), stop.clone())
                 },
             )
         });

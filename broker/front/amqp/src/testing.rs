@@ -125,8 +125,7 @@ impl Fixture {
                 listener: Listener::plain(Kind::Amqp),
                 address,
             };
-            let arrival = connection::Arrival::Socket(stream);
-            connection::run(arrival, origin, None, front, stop).await;
+            connection::run(stream, origin, None, front, stop).await;
         });
         (Client::connect(address).await, served)
     }

@@ -15,7 +15,6 @@ mod growth;
 mod histories;
 mod indexes;
 mod invariants;
-mod links;
 mod longest;
 mod overrides;
 mod queue_moves;

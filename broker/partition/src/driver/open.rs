@@ -122,7 +122,6 @@ impl Hosted {
             deadline_ms: None,
             cut: 0,
             uploads: Default::default(),
-            retention_released: model::Offset(0),
         })
     }
 }

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 /// Crates of the workspace and those of the workspace they may use. A new arrow is a decision:
 /// ARCHITECTURE.md says what each one is for.
-const ARROWS: [(&str, &[&str]); 48] = [
+const ARROWS: [(&str, &[&str]); 45] = [
     ("model", &[]),
     ("kafka-wire", &[]),
     ("amqp-wire", &[]),
@@ -246,7 +246,6 @@ const ARROWS: [(&str, &[&str]); 48] = [
             "broker-queue",
             "broker-queue-store",
             "broker-runtime",
-            "broker-shovel",
             "machine",
             "model",
         ],
@@ -278,7 +277,6 @@ const ARROWS: [(&str, &[&str]); 48] = [
             "broker-dead-letters",
             "broker-metadata",
             "broker-net",
-            "broker-outbound",
             "broker-partition",
             "broker-peer",
             "broker-queue",
@@ -310,9 +308,7 @@ const ARROWS: [(&str, &[&str]); 48] = [
             "broker-kafka",
             "broker-management",
             "broker-metadata",
-            "broker-mirror",
             "broker-net",
-            "broker-outbound",
             "broker-partition",
             "broker-peer",
             "broker-queue",
@@ -322,7 +318,6 @@ const ARROWS: [(&str, &[&str]); 48] = [
             "broker-registry",
             "broker-runtime",
             "broker-share",
-            "broker-shovel",
             "broker-stats",
             "commitlog",
             "machine",
@@ -394,53 +389,6 @@ const ARROWS: [(&str, &[&str]); 48] = [
             "machine",
         ],
     ),
-    (
-        "broker-outbound",
-        &[
-            "api",
-            "broker-metadata",
-            "broker-peer",
-            "broker-runtime",
-            "durable",
-            "machine",
-            "model",
-        ],
-    ),
-    (
-        "broker-mirror",
-        &[
-            "api",
-            "broker-auth",
-            "broker-config",
-            "broker-contract",
-            "broker-coordinator",
-            "broker-coordinator-machine",
-            "broker-metadata",
-            "broker-outbound",
-            "broker-partition",
-            "broker-peer",
-            "broker-runtime",
-            "kafka-wire",
-            "machine",
-            "model",
-        ],
-    ),
-    (
-        "broker-shovel",
-        &[
-            "amqp-wire",
-            "api",
-            "broker-auth",
-            "broker-metadata",
-            "broker-outbound",
-            "broker-peer",
-            "broker-queue",
-            "broker-queue-store",
-            "broker-runtime",
-            "machine",
-            "model",
-        ],
-    ),
     ("operator", &["crds", "api"]),
     ("operator-migrate", &["api", "crds", "operator"]),
     (
@@ -464,7 +412,7 @@ const ARROWS: [(&str, &[&str]); 48] = [
 ];
 
 /// Crates that a crate of ours must not reach, directly or through anything else.
-const ABSENT: [(&str, &[&str]); 23] = [
+const ABSENT: [(&str, &[&str]); 22] = [
     ("model", &["tokio", "kube", "openraft"]),
     ("kafka-wire", &["tokio", "kube", "openraft"]),
     ("amqp-wire", &["tokio", "kube", "openraft"]),
@@ -484,8 +432,6 @@ const ABSENT: [(&str, &[&str]); 23] = [
     ("broker-net", &["machine", "broker-config"]),
     ("broker-peer", &["machine", "broker-config"]),
     ("broker-raft", &["machine", "broker-config"]),
-    // Kafka code never reaches the queues.
-    ("broker-mirror", &["broker-queue"]),
     // Only the management API uses another front.
     (
         "broker-kafka",

@@ -50,10 +50,15 @@ pub(super) fn check_policy(
     of: &Arguments,
     is_operators: bool,
 ) {
-    if is_operators && of.contains_key("ha-mode") {
-        let reason =
-            "classic queues are not mirrored here; give the queues that it matches the type Quorum";
-        let remark = origin.left_out(&format!("{field}.ha-mode"), reason);
+    for key in of.keys() {
+        let reason = match key.as_str() {
+            "ha-mode" if is_operators => {
+                "classic queues are not mirrored here; give the queues that it matches the type Quorum"
+            }
+            "federation-upstream" | "federation-upstream-set" => super::foreign::NO_SHOVELS,
+            _ => continue,
+        };
+        let remark = origin.left_out(&format!("{field}.{key}"), reason);
         all.remarks.push(remark);
     }
 }

@@ -1,5 +1,3 @@
-mod standby;
-
 use model::archive::{ManifestRef, ObjectName, PointRef};
 
 use super::*;
