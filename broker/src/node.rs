@@ -27,6 +27,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::Config;
 use advertising::Advertising;
+pub use links::check_link;
 use serving::Serving;
 pub use sockets::Sockets;
 
@@ -36,6 +37,7 @@ mod capacity;
 mod directory;
 mod identity;
 mod life;
+mod links;
 mod metrics;
 mod peer_tls;
 mod reconfigure;
@@ -86,21 +88,31 @@ pub fn run(config: Config) -> BoxFuture<'static, anyhow::Result<()>> {
         if broker_config::available::memory_bytes() < SMALL_MEMORY_BYTES {
             broker_runtime::trim::map_large_blocks();
         }
-        let sockets = Sockets::bind(&config).await?;
-        let mut node = tokio::select! {
-            node = Node::start(config, sockets) => node?,
-            // Nothing is written yet that would have to be closed.
-            _ = terminate.recv() => return Ok(()),
-            _ = interrupt.recv() => return Ok(()),
-        };
-        tokio::select! {
-            _ = terminate.recv() => {}
-            _ = interrupt.recv() => {}
-            failure = node.failed() => return Err(failure),
+        let mut sockets = Sockets::bind(&config).await?;
+        loop {
+            let mut node = tokio::select! {
+                node = Node::start(config.clone(), sockets) => node?,
+                // Nothing is written yet that would have to be closed.
+                _ = terminate.recv() => return Ok(()),
+                _ = interrupt.recv() => return Ok(()),
+            };
+            let failed_back =
+                restore::failed_back(node.registration.clone(), node.metadata.watch());
+            let starts_again = tokio::select! {
+                _ = terminate.recv() => false,
+                _ = interrupt.recv() => false,
+                () = failed_back => true,
+                failure = node.failed() => return Err(failure),
+            };
+            if !starts_again {
+                tracing::info!("broker stops");
+                node.drain().await;
+                return node.stop().await;
+            }
+            tracing::info!("broker starts again as a standby");
+            node.stop().await?;
+            sockets = restore::bind_again(&config).await?;
         }
-        tracing::info!("broker stops");
-        node.drain().await;
-        node.stop().await
     })
 }
 

@@ -609,6 +609,11 @@ spec:
                 maximum: 1000
                 minimum: 1
                 type: integer
+              handOver:
+                description: |-
+                  With true, the cluster closes to its clients and takes a last point for its standby. With false, it serves again: set
+                  that only if no standby has taken over. Absent: the operator changes neither.
+                type: boolean
               image:
                 description: 'Image of the brokers. Absent: the operator''s own.'
                 maxLength: 512
@@ -640,6 +645,21 @@ spec:
                 x-kubernetes-list-map-keys:
                 - name
                 x-kubernetes-list-type: map
+              links:
+                description: 'The addresses to which links and shovels may connect.
+                  Absent: none.'
+                properties:
+                  allow:
+                    description: |-
+                      Host names, *.suffix, IP addresses and networks, each with an optional port. The list must also cover the
+                      addresses that a source advertises. A change needs no restart.
+                    items:
+                      maxLength: 300
+                      pattern: ^[\[\]A-Za-z0-9*._:/-]+$
+                      type: string
+                    maxItems: 128
+                    type: array
+                type: object
               listeners:
                 default:
                   amqp:
@@ -1421,14 +1441,23 @@ spec:
                     type: object
                 type: object
               restore:
-                description: Starts a new cluster from a backup. It can be corrected
-                  until the cluster serves, and may stay afterwards.
+                description: |-
+                  Starts a new cluster from a backup. It can be corrected until the cluster serves, and may stay afterwards.
+                  With follow it makes a standby, also of a cluster that has handed over.
                 properties:
                   backup:
                     description: A named backup.
                     maxLength: 253
                     pattern: ^[a-zA-Z0-9._-]+$
                     type: string
+                  discard:
+                    description: With true, a cluster that has served becomes a standby
+                      without a handover. The data that its own backup lacks are lost.
+                    type: boolean
+                  follow:
+                    description: 'With true, the cluster is a standby: it applies
+                      each new point until spec.takeOver is set.'
+                    type: boolean
                   from:
                     description: The store that is read.
                     properties:
@@ -1513,6 +1542,13 @@ spec:
                 x-kubernetes-validations:
                 - message: give restore.time or restore.backup, not both
                   rule: '!has(self.time) || !has(self.backup)'
+                - message: 'a standby follows the newest point: remove restore.time
+                    and restore.backup'
+                  rule: '!has(self.follow) || !self.follow || !(has(self.time) ||
+                    has(self.backup))'
+                - message: restore.discard needs restore.follow
+                  rule: '!has(self.discard) || !self.discard || (has(self.follow)
+                    && self.follow)'
               security:
                 description: |-
                   TLS, logins and ACLs for all clients, and an audit log. An empty block secures everything.
@@ -1814,6 +1850,15 @@ spec:
                 - message: storage.class is fixed when the cluster is created
                   rule: has(self.class) == has(oldSelf.class) && (!has(self.class)
                     || self.class == oldSelf.class)
+              takeOver:
+                description: |-
+                  Makes a standby serve, which cannot be undone. Promote waits until the primary has handed over, and loses nothing.
+                  FailOver starts from the newest point, and loses what the primary took later.
+                enum:
+                - Promote
+                - FailOver
+                - null
+                type: string
               template:
                 description: Additions to the brokers' pods and Services.
                 properties:
@@ -4447,6 +4492,22 @@ spec:
             - fieldPath: .backup
               message: backup needs objectStore
               rule: '!has(self.backup) || has(self.objectStore)'
+            - fieldPath: .takeOver
+              message: takeOver is for a standby, which has restore.follow
+              rule: '!has(self.takeOver) || (has(self.restore) && has(self.restore.follow)
+                && self.restore.follow)'
+            - fieldPath: .takeOver
+              message: 'takeOver and handOver contradict each other: remove the earlier
+                one'
+              rule: '!has(self.takeOver) || !has(self.handOver) || !self.handOver'
+            - fieldPath: .handOver
+              message: handOver needs backup, which the standby follows
+              rule: '!has(self.handOver) || !self.handOver || has(self.backup)'
+            - fieldPath: .config
+              message: 'millrace.links.allow would compete with links.allow: remove
+                it'
+              rule: '!(has(self.links)) || !has(dyn(self).config) || ![''millrace.links.allow''].exists(k,
+                optional.of(dyn(self).config)[k].hasValue())'
             - fieldPath: .storage
               message: 'storage.reclaim cannot change while the cluster is stopped:
                 start it first'
@@ -4950,6 +5011,16 @@ spec:
               restore:
                 description: The outcome of spec.restore.
                 properties:
+                  lagSeconds:
+                    description: The age of a standby's point at observedAt, rounded
+                      up. After a fail-over it is the age at the order.
+                    format: int64
+                    type: integer
+                  observedAt:
+                    description: When the brokers of a standby gave point and lagSeconds.
+                      The operator asks every 30 seconds.
+                    format: date-time
+                    type: string
                   percent:
                     description: The part of all replicas that is on the disks.
                     format: int32
@@ -4957,10 +5028,11 @@ spec:
                   phase:
                     description: |-
                       Preparing and Copying: no client is served. Held: clients are served, and nothing expires.
-                      Ignored: the volumes had data.
+                      Following: a standby applies each new point. Ignored: the volumes had data.
                     enum:
                     - Preparing
                     - Copying
+                    - Following
                     - Held
                     - Finished
                     - Ignored
@@ -5091,6 +5163,14 @@ spec:
               selector:
                 description: Selector of the brokers' pods, for /scale.
                 type: string
+              spentOrder:
+                description: The field of the spec that has changed the cluster's
+                  role. It acts again only after it was removed.
+                enum:
+                - TakeOver
+                - HandOver
+                - null
+                type: string
               stop:
                 description: The effect of spec.stopped. Absent while the cluster
                   runs.
@@ -5176,10 +5256,20 @@ spec:
             || (has(oldSelf.status) && has(oldSelf.status.storage) && !quantity(string(self.spec.storage.size)).isLessThan(quantity(string(oldSelf.status.storage.size))))'
         - fieldPath: .spec.restore
           message: 'restore is only for a new cluster, and cannot change once that
-            serves: create another BrokerCluster, or use a Restore'
+            serves: create another BrokerCluster, or use a Restore. To become a standby,
+            a cluster needs restore.follow, either handOver or restore.discard, and
+            no takeOver'
           rule: '!has(self.spec.restore) || (has(oldSelf.spec.restore) && self.spec.restore
             == oldSelf.spec.restore) || ((has(oldSelf.status) && has(oldSelf.status.restore))
-            ? oldSelf.status.restore.phase in [''Preparing'', ''Copying''] : has(oldSelf.spec.restore))'
+            ? oldSelf.status.restore.phase in [''Preparing'', ''Copying''] : has(oldSelf.spec.restore))
+            || (has(self.spec.restore.follow) && self.spec.restore.follow && !has(self.spec.takeOver)
+            && ((has(self.spec.handOver) && self.spec.handOver) || (has(self.spec.restore.discard)
+            && self.spec.restore.discard)))'
+        - fieldPath: .spec.restore
+          message: 'a standby needs restore: set takeOver first, and remove both once
+            the cluster has taken over'
+          rule: has(self.spec.restore) || !has(oldSelf.spec.restore) || !has(oldSelf.status)
+            || !has(oldSelf.status.restore) || oldSelf.status.restore.phase != 'Following'
     served: true
     storage: false
     subresources:
@@ -5376,6 +5466,8 @@ spec:
                 maximum: 1000
                 minimum: 1
                 type: integer
+              handOver:
+                type: boolean
               image:
                 maxLength: 512
                 minLength: 1
@@ -5402,6 +5494,16 @@ spec:
                 x-kubernetes-list-map-keys:
                 - name
                 x-kubernetes-list-type: map
+              links:
+                properties:
+                  allow:
+                    items:
+                      maxLength: 300
+                      pattern: ^[\[\]A-Za-z0-9*._:/-]+$
+                      type: string
+                    maxItems: 128
+                    type: array
+                type: object
               listeners:
                 default:
                   amqp:
@@ -5945,6 +6047,10 @@ spec:
                     maxLength: 253
                     pattern: ^[a-zA-Z0-9._-]+$
                     type: string
+                  discard:
+                    type: boolean
+                  follow:
+                    type: boolean
                   from:
                     properties:
                       caSecretName:
@@ -6011,6 +6117,13 @@ spec:
                 x-kubernetes-validations:
                 - message: give restore.time or restore.backup, not both
                   rule: '!has(self.time) || !has(self.backup)'
+                - message: 'a standby follows the newest point: remove restore.time
+                    and restore.backup'
+                  rule: '!has(self.follow) || !self.follow || !(has(self.time) ||
+                    has(self.backup))'
+                - message: restore.discard needs restore.follow
+                  rule: '!has(self.discard) || !self.discard || (has(self.follow)
+                    && self.follow)'
               security:
                 properties:
                   certificate:
@@ -6236,6 +6349,12 @@ spec:
                 - message: storage.class is fixed when the cluster is created
                   rule: has(self.class) == has(oldSelf.class) && (!has(self.class)
                     || self.class == oldSelf.class)
+              takeOver:
+                enum:
+                - Promote
+                - FailOver
+                - null
+                type: string
               template:
                 properties:
                   brokersService:
@@ -7438,6 +7557,22 @@ spec:
             - fieldPath: .backup
               message: backup needs objectStore
               rule: '!has(self.backup) || has(self.objectStore)'
+            - fieldPath: .takeOver
+              message: takeOver is for a standby, which has restore.follow
+              rule: '!has(self.takeOver) || (has(self.restore) && has(self.restore.follow)
+                && self.restore.follow)'
+            - fieldPath: .takeOver
+              message: 'takeOver and handOver contradict each other: remove the earlier
+                one'
+              rule: '!has(self.takeOver) || !has(self.handOver) || !self.handOver'
+            - fieldPath: .handOver
+              message: handOver needs backup, which the standby follows
+              rule: '!has(self.handOver) || !self.handOver || has(self.backup)'
+            - fieldPath: .config
+              message: 'millrace.links.allow would compete with links.allow: remove
+                it'
+              rule: '!(has(self.links)) || !has(dyn(self).config) || ![''millrace.links.allow''].exists(k,
+                optional.of(dyn(self).config)[k].hasValue())'
             - fieldPath: .storage
               message: 'storage.reclaim cannot change while the cluster is stopped:
                 start it first'
@@ -7812,6 +7947,12 @@ spec:
                 type: integer
               restore:
                 properties:
+                  lagSeconds:
+                    format: int64
+                    type: integer
+                  observedAt:
+                    format: date-time
+                    type: string
                   percent:
                     format: int32
                     type: integer
@@ -7819,6 +7960,7 @@ spec:
                     enum:
                     - Preparing
                     - Copying
+                    - Following
                     - Held
                     - Finished
                     - Ignored
@@ -7919,6 +8061,12 @@ spec:
                 type: object
               selector:
                 type: string
+              spentOrder:
+                enum:
+                - TakeOver
+                - HandOver
+                - null
+                type: string
               stop:
                 properties:
                   phase:
@@ -7985,10 +8133,20 @@ spec:
             || (has(oldSelf.status) && has(oldSelf.status.storage) && !quantity(string(self.spec.storage.size)).isLessThan(quantity(string(oldSelf.status.storage.size))))'
         - fieldPath: .spec.restore
           message: 'restore is only for a new cluster, and cannot change once that
-            serves: create another BrokerCluster, or use a Restore'
+            serves: create another BrokerCluster, or use a Restore. To become a standby,
+            a cluster needs restore.follow, either handOver or restore.discard, and
+            no takeOver'
           rule: '!has(self.spec.restore) || (has(oldSelf.spec.restore) && self.spec.restore
             == oldSelf.spec.restore) || ((has(oldSelf.status) && has(oldSelf.status.restore))
-            ? oldSelf.status.restore.phase in [''Preparing'', ''Copying''] : has(oldSelf.spec.restore))'
+            ? oldSelf.status.restore.phase in [''Preparing'', ''Copying''] : has(oldSelf.spec.restore))
+            || (has(self.spec.restore.follow) && self.spec.restore.follow && !has(self.spec.takeOver)
+            && ((has(self.spec.handOver) && self.spec.handOver) || (has(self.spec.restore.discard)
+            && self.spec.restore.discard)))'
+        - fieldPath: .spec.restore
+          message: 'a standby needs restore: set takeOver first, and remove both once
+            the cluster has taken over'
+          rule: has(self.spec.restore) || !has(oldSelf.spec.restore) || !has(oldSelf.status)
+            || !has(oldSelf.status.restore) || oldSelf.status.restore.phase != 'Following'
     served: true
     storage: true
     subresources:
@@ -11382,6 +11540,954 @@ spec:
         required:
         - spec
         title: Exchange
+        type: object
+    selectableFields:
+    - jsonPath: .spec.clusterRef.name
+    served: true
+    storage: true
+    subresources:
+      status: {}
+---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  labels:
+    app.kubernetes.io/component: operator
+    app.kubernetes.io/instance: millrace
+    app.kubernetes.io/name: millrace
+    app.kubernetes.io/version: 0.3.0
+  name: links.millrace.dev
+spec:
+  group: millrace.dev
+  names:
+    categories:
+    - millrace
+    kind: Link
+    plural: links
+    shortNames:
+    - mln
+    singular: link
+  scope: Namespaced
+  versions:
+  - additionalPrinterColumns:
+    - jsonPath: .spec.clusterRef.name
+      name: Cluster
+      type: string
+    - jsonPath: .status.state
+      name: State
+      type: string
+    - description: Seconds behind the source
+      jsonPath: .status.lagSeconds
+      name: Lag
+      type: integer
+    - jsonPath: .status.percent
+      name: Percent
+      type: integer
+    - jsonPath: .status.conditions[?(@.type=="Ready")].status
+      name: Ready
+      type: string
+    - jsonPath: .status.conditions[?(@.type=="Ready")].reason
+      name: Reason
+      type: string
+    - jsonPath: .metadata.creationTimestamp
+      name: Age
+      type: date
+    - jsonPath: .status.conditions[?(@.type=="Ready")].message
+      name: Message
+      priority: 1
+      type: string
+    name: v1
+    schema:
+      openAPIV3Schema:
+        description: Copies topics from a running Kafka, or moves queues from a running
+          RabbitMQ. Deleting it promotes nothing and deletes no data.
+        properties:
+          spec:
+            description: The source, and the topics or virtual hosts to cut over.
+              In a pattern, * stands for any text.
+            properties:
+              clusterRef:
+                description: The BrokerCluster, which must be in this namespace. Its
+                  spec.links.allow must cover the source. Immutable.
+                properties:
+                  name:
+                    description: Name of the BrokerCluster.
+                    maxLength: 63
+                    minLength: 1
+                    type: string
+                  namespace:
+                    description: |-
+                      Namespace of the BrokerCluster, which must list this resource's namespace in spec.allowedNamespaces.
+                      Absent: this resource's namespace.
+                    maxLength: 63
+                    minLength: 1
+                    pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
+                    type: string
+                required:
+                - name
+                type: object
+                x-kubernetes-validations:
+                - message: clusterRef is immutable
+                  rule: self == oldSelf
+              failOver:
+                description: |-
+                  Patterns of the topics or virtual hosts that are cut over at once, without the source. Records that were not
+                  copied are missing. Each pattern acts once, and goes before promote.
+                items:
+                  maxLength: 255
+                  minLength: 1
+                  type: string
+                maxItems: 256
+                type: array
+              kafka:
+                description: A Kafka, a Redpanda or another Millrace, whose topics
+                  are copied at the same offsets.
+                properties:
+                  acls:
+                    default: false
+                    description: With true, the source's ACLs are copied. They grant
+                      rights in this cluster.
+                    type: boolean
+                  bootstrap:
+                    description: Brokers of the source, each as HOST:PORT.
+                    items:
+                      maxLength: 300
+                      type: string
+                    maxItems: 16
+                    minItems: 1
+                    type: array
+                    x-kubernetes-validations:
+                    - message: write each address like kafka.example.com:9093, without
+                        a scheme or a user
+                      rule: self.all(a, a.matches('^([A-Za-z0-9._-]+|\\[[0-9A-Fa-f:.]+\\]):[0-9]{1,5}$'))
+                  groups:
+                    description: 'The groups whose offsets are copied. Absent: none.'
+                    properties:
+                      exclude:
+                        description: Patterns of the names that are left out.
+                        items:
+                          maxLength: 255
+                          minLength: 1
+                          type: string
+                        maxItems: 256
+                        type: array
+                      include:
+                        description: Patterns of the selected names. "*" selects all.
+                        items:
+                          maxLength: 255
+                          minLength: 1
+                          type: string
+                        maxItems: 256
+                        minItems: 1
+                        type: array
+                    required:
+                    - include
+                    type: object
+                  registry:
+                    description: The source's schema registry, whose schemas are copied
+                      with their ids.
+                    properties:
+                      url:
+                        description: The address of the registry. Its login is in
+                          the Secret.
+                        maxLength: 1024
+                        type: string
+                        x-kubernetes-validations:
+                        - message: write url like https://registry.example.com:8081,
+                            without a user or a query
+                          rule: self.matches('^https?://[!-~]+$') && !self.matches('[@?#]')
+                    required:
+                    - url
+                    type: object
+                  secretName:
+                    description: 'Secret of this namespace with the login and the
+                      certificates. Absent: plain text without a login.'
+                    maxLength: 253
+                    pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
+                    type: string
+                  topics:
+                    description: The topics that are copied.
+                    properties:
+                      exclude:
+                        description: Patterns of the names that are left out.
+                        items:
+                          maxLength: 255
+                          minLength: 1
+                          type: string
+                        maxItems: 256
+                        type: array
+                      include:
+                        description: Patterns of the selected names. "*" selects all.
+                        items:
+                          maxLength: 255
+                          minLength: 1
+                          type: string
+                        maxItems: 256
+                        minItems: 1
+                        type: array
+                    required:
+                    - include
+                    type: object
+                  writes:
+                    default: Refuse
+                    description: The answer to a producer before the promotion. Forward
+                      passes its records to the source.
+                    enum:
+                    - Refuse
+                    - Forward
+                    type: string
+                required:
+                - bootstrap
+                - topics
+                type: object
+              paused:
+                default: false
+                description: With true, nothing is copied, and the lag grows.
+                type: boolean
+              promote:
+                description: |-
+                  Patterns of the topics or virtual hosts that are cut over once both sides agree. A refused promotion is tried
+                  again after 30 seconds, and then at growing intervals. A promotion cannot be undone.
+                items:
+                  maxLength: 255
+                  minLength: 1
+                  type: string
+                maxItems: 256
+                type: array
+              rabbitmq:
+                description: A RabbitMQ, whose definitions are copied and whose messages
+                  are moved.
+                properties:
+                  management:
+                    description: The address of the source's management API.
+                    maxLength: 1024
+                    type: string
+                    x-kubernetes-validations:
+                    - message: write management like https://rabbit.example.com:15671,
+                        without a user or a query
+                      rule: self.matches('^https?://[!-~]+$') && !self.matches('[@?#]')
+                  messages:
+                    default: OnDemand
+                    description: OnDemand moves messages while a consumer waits for
+                      them here. Drain moves all.
+                    enum:
+                    - OnDemand
+                    - Drain
+                    type: string
+                  secretName:
+                    description: Secret of this namespace with the keys username and
+                      password, and with any certificates.
+                    maxLength: 253
+                    pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
+                    type: string
+                  url:
+                    description: The source's AMQP address.
+                    maxLength: 1024
+                    type: string
+                    x-kubernetes-validations:
+                    - message: write url like amqps://rabbit.example.com, without
+                        a user or a query
+                      rule: self.matches('^amqps?://[!-~]+$') && !self.matches('[@?#]')
+                  vhosts:
+                    description: 'Patterns of the virtual hosts. Absent: all.'
+                    items:
+                      maxLength: 255
+                      minLength: 1
+                      type: string
+                    maxItems: 256
+                    type: array
+                required:
+                - management
+                - secretName
+                - url
+                type: object
+            required:
+            - clusterRef
+            type: object
+            x-kubernetes-validations:
+            - message: give either kafka or rabbitmq
+              rule: has(self.kafka) != has(self.rabbitmq)
+            - message: 'the kind of the source is immutable: create another Link'
+              rule: has(self.kafka) == has(oldSelf.kafka)
+          status:
+            default:
+              observedGeneration: -1
+            description: The state that the operator saw.
+            properties:
+              conditions:
+                items:
+                  description: Condition contains details for one aspect of the current
+                    state of this API Resource.
+                  properties:
+                    lastTransitionTime:
+                      description: lastTransitionTime is the last time the condition
+                        transitioned from one status to another. This should be when
+                        the underlying condition changed.  If that is not known, then
+                        using the time when the API field changed is acceptable.
+                      format: date-time
+                      type: string
+                    message:
+                      description: message is a human readable message indicating
+                        details about the transition. This may be an empty string.
+                      type: string
+                    observedGeneration:
+                      description: observedGeneration represents the .metadata.generation
+                        that the condition was set based upon. For instance, if .metadata.generation
+                        is currently 12, but the .status.conditions[x].observedGeneration
+                        is 9, the condition is out of date with respect to the current
+                        state of the instance.
+                      format: int64
+                      type: integer
+                    reason:
+                      description: reason contains a programmatic identifier indicating
+                        the reason for the condition's last transition. Producers
+                        of specific condition types may define expected values and
+                        meanings for this field, and whether the values are considered
+                        a guaranteed API. The value should be a CamelCase string.
+                        This field may not be empty.
+                      type: string
+                    status:
+                      description: status of the condition, one of True, False, Unknown.
+                      type: string
+                    type:
+                      description: type of condition in CamelCase or in foo.example.com/CamelCase.
+                      type: string
+                  required:
+                  - lastTransitionTime
+                  - message
+                  - reason
+                  - status
+                  - type
+                  type: object
+                type: array
+                x-kubernetes-list-map-keys:
+                - type
+                x-kubernetes-list-type: map
+              copied:
+                description: Records or messages that are here.
+                format: int64
+                type: integer
+              cutOver:
+                description: The last attempt at spec.promote or spec.failOver.
+                properties:
+                  action:
+                    description: The field of the spec that asked for it.
+                    enum:
+                    - Promote
+                    - FailOver
+                    type: string
+                  attempts:
+                    description: Attempts in a row for this generation.
+                    format: int32
+                    type: integer
+                  findings:
+                    description: The first 20 failed checks of a promotion, or possible
+                      losses of a fail-over.
+                    items:
+                      properties:
+                        blocking:
+                          description: With false, it is a warning.
+                          type: boolean
+                        message:
+                          description: The cause and the fix.
+                          type: string
+                        reason:
+                          description: One word for programs, such as Diverged or
+                            Conflict.
+                          type: string
+                        subject:
+                          description: The topic, partition, group, subject or queue.
+                          type: string
+                      required:
+                      - blocking
+                      - message
+                      - reason
+                      - subject
+                      type: object
+                    type: array
+                  generation:
+                    description: Generation of the spec that asked for it. After an
+                      edit the next attempt starts at once.
+                    format: int64
+                    type: integer
+                  message:
+                    description: The brokers' answer.
+                    type: string
+                  nextAttemptAt:
+                    description: No attempt starts before this time.
+                    format: date-time
+                    type: string
+                  result:
+                    description: The outcome of the attempt.
+                    enum:
+                    - Running
+                    - Succeeded
+                    - Failed
+                    type: string
+                required:
+                - action
+                - attempts
+                - generation
+                - result
+                type: object
+              failedOver:
+                description: The patterns of spec.failOver that have acted.
+                items:
+                  type: string
+                type: array
+              findings:
+                description: The first 20 differences and parts that do not move.
+                  `millrace link show` has more.
+                items:
+                  properties:
+                    blocking:
+                      description: With false, it is a warning.
+                      type: boolean
+                    message:
+                      description: The cause and the fix.
+                      type: string
+                    reason:
+                      description: One word for programs, such as Diverged or Conflict.
+                      type: string
+                    subject:
+                      description: The topic, partition, group, subject or queue.
+                      type: string
+                  required:
+                  - blocking
+                  - message
+                  - reason
+                  - subject
+                  type: object
+                type: array
+              lagSeconds:
+                description: The age of the newest state of the source that is wholly
+                  copied, rounded up. Absent until the first copy is complete.
+                format: int64
+                type: integer
+              members:
+                description: The numbers of topics or virtual hosts.
+                properties:
+                  promoted:
+                    description: Those that are promoted or have failed over.
+                    format: int32
+                    type: integer
+                  stopped:
+                    description: Those that have stopped.
+                    format: int32
+                    type: integer
+                  total:
+                    description: All that the link has.
+                    format: int32
+                    type: integer
+                required:
+                - promoted
+                - stopped
+                - total
+                type: object
+              observedAt:
+                description: When the brokers gave the figures. The operator asks
+                  every 10 seconds.
+                format: date-time
+                type: string
+              observedGeneration:
+                description: Generation of the spec that this status describes.
+                format: int64
+                type: integer
+              percent:
+                description: The share of copied in the sum of copied and remaining.
+                format: int32
+                type: integer
+              remaining:
+                description: Records or messages that are only at the source.
+                format: int64
+                type: integer
+              secretVersion:
+                description: The uid and the resourceVersion of the Secret that the
+                  brokers have.
+                type: string
+              sourceId:
+                description: The source's cluster id, or RabbitMQ's cluster name.
+                type: string
+              state:
+                description: Absent while the brokers do not tell it.
+                enum:
+                - Copying
+                - Following
+                - Paused
+                - NeedsCredentials
+                - Unreachable
+                - Stopped
+                - Promoting
+                - Promoted
+                - null
+                type: string
+            type: object
+        required:
+        - spec
+        title: Link
+        type: object
+    selectableFields:
+    - jsonPath: .spec.clusterRef.name
+    served: true
+    storage: false
+    subresources:
+      status: {}
+  - additionalPrinterColumns:
+    - jsonPath: .spec.clusterRef.name
+      name: Cluster
+      type: string
+    - jsonPath: .status.state
+      name: State
+      type: string
+    - description: Seconds behind the source
+      jsonPath: .status.lagSeconds
+      name: Lag
+      type: integer
+    - jsonPath: .status.percent
+      name: Percent
+      type: integer
+    - jsonPath: .status.conditions[?(@.type=="Ready")].status
+      name: Ready
+      type: string
+    - jsonPath: .status.conditions[?(@.type=="Ready")].reason
+      name: Reason
+      type: string
+    - jsonPath: .metadata.creationTimestamp
+      name: Age
+      type: date
+    - jsonPath: .status.conditions[?(@.type=="Ready")].message
+      name: Message
+      priority: 1
+      type: string
+    name: v1alpha1
+    schema:
+      openAPIV3Schema:
+        description: Copies topics from a running Kafka, or moves queues from a running
+          RabbitMQ. Deleting it promotes nothing and deletes no data.
+        properties:
+          spec:
+            description: The source, and the topics or virtual hosts to cut over.
+              In a pattern, * stands for any text.
+            properties:
+              clusterRef:
+                description: The BrokerCluster, which must be in this namespace. Its
+                  spec.links.allow must cover the source. Immutable.
+                properties:
+                  name:
+                    description: Name of the BrokerCluster.
+                    maxLength: 63
+                    minLength: 1
+                    type: string
+                  namespace:
+                    description: |-
+                      Namespace of the BrokerCluster, which must list this resource's namespace in spec.allowedNamespaces.
+                      Absent: this resource's namespace.
+                    maxLength: 63
+                    minLength: 1
+                    pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
+                    type: string
+                required:
+                - name
+                type: object
+                x-kubernetes-validations:
+                - message: clusterRef is immutable
+                  rule: self == oldSelf
+              failOver:
+                description: |-
+                  Patterns of the topics or virtual hosts that are cut over at once, without the source. Records that were not
+                  copied are missing. Each pattern acts once, and goes before promote.
+                items:
+                  maxLength: 255
+                  minLength: 1
+                  type: string
+                maxItems: 256
+                type: array
+              kafka:
+                description: A Kafka, a Redpanda or another Millrace, whose topics
+                  are copied at the same offsets.
+                properties:
+                  acls:
+                    default: false
+                    description: With true, the source's ACLs are copied. They grant
+                      rights in this cluster.
+                    type: boolean
+                  bootstrap:
+                    description: Brokers of the source, each as HOST:PORT.
+                    items:
+                      maxLength: 300
+                      type: string
+                    maxItems: 16
+                    minItems: 1
+                    type: array
+                    x-kubernetes-validations:
+                    - message: write each address like kafka.example.com:9093, without
+                        a scheme or a user
+                      rule: self.all(a, a.matches('^([A-Za-z0-9._-]+|\\[[0-9A-Fa-f:.]+\\]):[0-9]{1,5}$'))
+                  groups:
+                    description: 'The groups whose offsets are copied. Absent: none.'
+                    properties:
+                      exclude:
+                        description: Patterns of the names that are left out.
+                        items:
+                          maxLength: 255
+                          minLength: 1
+                          type: string
+                        maxItems: 256
+                        type: array
+                      include:
+                        description: Patterns of the selected names. "*" selects all.
+                        items:
+                          maxLength: 255
+                          minLength: 1
+                          type: string
+                        maxItems: 256
+                        minItems: 1
+                        type: array
+                    required:
+                    - include
+                    type: object
+                  registry:
+                    description: The source's schema registry, whose schemas are copied
+                      with their ids.
+                    properties:
+                      url:
+                        description: The address of the registry. Its login is in
+                          the Secret.
+                        maxLength: 1024
+                        type: string
+                        x-kubernetes-validations:
+                        - message: write url like https://registry.example.com:8081,
+                            without a user or a query
+                          rule: self.matches('^https?://[!-~]+$') && !self.matches('[@?#]')
+                    required:
+                    - url
+                    type: object
+                  secretName:
+                    description: 'Secret of this namespace with the login and the
+                      certificates. Absent: plain text without a login.'
+                    maxLength: 253
+                    pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
+                    type: string
+                  topics:
+                    description: The topics that are copied.
+                    properties:
+                      exclude:
+                        description: Patterns of the names that are left out.
+                        items:
+                          maxLength: 255
+                          minLength: 1
+                          type: string
+                        maxItems: 256
+                        type: array
+                      include:
+                        description: Patterns of the selected names. "*" selects all.
+                        items:
+                          maxLength: 255
+                          minLength: 1
+                          type: string
+                        maxItems: 256
+                        minItems: 1
+                        type: array
+                    required:
+                    - include
+                    type: object
+                  writes:
+                    default: Refuse
+                    description: The answer to a producer before the promotion. Forward
+                      passes its records to the source.
+                    enum:
+                    - Refuse
+                    - Forward
+                    type: string
+                required:
+                - bootstrap
+                - topics
+                type: object
+              paused:
+                default: false
+                description: With true, nothing is copied, and the lag grows.
+                type: boolean
+              promote:
+                description: |-
+                  Patterns of the topics or virtual hosts that are cut over once both sides agree. A refused promotion is tried
+                  again after 30 seconds, and then at growing intervals. A promotion cannot be undone.
+                items:
+                  maxLength: 255
+                  minLength: 1
+                  type: string
+                maxItems: 256
+                type: array
+              rabbitmq:
+                description: A RabbitMQ, whose definitions are copied and whose messages
+                  are moved.
+                properties:
+                  management:
+                    description: The address of the source's management API.
+                    maxLength: 1024
+                    type: string
+                    x-kubernetes-validations:
+                    - message: write management like https://rabbit.example.com:15671,
+                        without a user or a query
+                      rule: self.matches('^https?://[!-~]+$') && !self.matches('[@?#]')
+                  messages:
+                    default: OnDemand
+                    description: OnDemand moves messages while a consumer waits for
+                      them here. Drain moves all.
+                    enum:
+                    - OnDemand
+                    - Drain
+                    type: string
+                  secretName:
+                    description: Secret of this namespace with the keys username and
+                      password, and with any certificates.
+                    maxLength: 253
+                    pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
+                    type: string
+                  url:
+                    description: The source's AMQP address.
+                    maxLength: 1024
+                    type: string
+                    x-kubernetes-validations:
+                    - message: write url like amqps://rabbit.example.com, without
+                        a user or a query
+                      rule: self.matches('^amqps?://[!-~]+$') && !self.matches('[@?#]')
+                  vhosts:
+                    description: 'Patterns of the virtual hosts. Absent: all.'
+                    items:
+                      maxLength: 255
+                      minLength: 1
+                      type: string
+                    maxItems: 256
+                    type: array
+                required:
+                - management
+                - secretName
+                - url
+                type: object
+            required:
+            - clusterRef
+            type: object
+            x-kubernetes-validations:
+            - message: give either kafka or rabbitmq
+              rule: has(self.kafka) != has(self.rabbitmq)
+            - message: 'the kind of the source is immutable: create another Link'
+              rule: has(self.kafka) == has(oldSelf.kafka)
+          status:
+            default:
+              observedGeneration: -1
+            description: The state that the operator saw.
+            properties:
+              conditions:
+                items:
+                  description: Condition contains details for one aspect of the current
+                    state of this API Resource.
+                  properties:
+                    lastTransitionTime:
+                      description: lastTransitionTime is the last time the condition
+                        transitioned from one status to another. This should be when
+                        the underlying condition changed.  If that is not known, then
+                        using the time when the API field changed is acceptable.
+                      format: date-time
+                      type: string
+                    message:
+                      description: message is a human readable message indicating
+                        details about the transition. This may be an empty string.
+                      type: string
+                    observedGeneration:
+                      description: observedGeneration represents the .metadata.generation
+                        that the condition was set based upon. For instance, if .metadata.generation
+                        is currently 12, but the .status.conditions[x].observedGeneration
+                        is 9, the condition is out of date with respect to the current
+                        state of the instance.
+                      format: int64
+                      type: integer
+                    reason:
+                      description: reason contains a programmatic identifier indicating
+                        the reason for the condition's last transition. Producers
+                        of specific condition types may define expected values and
+                        meanings for this field, and whether the values are considered
+                        a guaranteed API. The value should be a CamelCase string.
+                        This field may not be empty.
+                      type: string
+                    status:
+                      description: status of the condition, one of True, False, Unknown.
+                      type: string
+                    type:
+                      description: type of condition in CamelCase or in foo.example.com/CamelCase.
+                      type: string
+                  required:
+                  - lastTransitionTime
+                  - message
+                  - reason
+                  - status
+                  - type
+                  type: object
+                type: array
+                x-kubernetes-list-map-keys:
+                - type
+                x-kubernetes-list-type: map
+              copied:
+                description: Records or messages that are here.
+                format: int64
+                type: integer
+              cutOver:
+                description: The last attempt at spec.promote or spec.failOver.
+                properties:
+                  action:
+                    description: The field of the spec that asked for it.
+                    enum:
+                    - Promote
+                    - FailOver
+                    type: string
+                  attempts:
+                    description: Attempts in a row for this generation.
+                    format: int32
+                    type: integer
+                  findings:
+                    description: The first 20 failed checks of a promotion, or possible
+                      losses of a fail-over.
+                    items:
+                      properties:
+                        blocking:
+                          description: With false, it is a warning.
+                          type: boolean
+                        message:
+                          description: The cause and the fix.
+                          type: string
+                        reason:
+                          description: One word for programs, such as Diverged or
+                            Conflict.
+                          type: string
+                        subject:
+                          description: The topic, partition, group, subject or queue.
+                          type: string
+                      required:
+                      - blocking
+                      - message
+                      - reason
+                      - subject
+                      type: object
+                    type: array
+                  generation:
+                    description: Generation of the spec that asked for it. After an
+                      edit the next attempt starts at once.
+                    format: int64
+                    type: integer
+                  message:
+                    description: The brokers' answer.
+                    type: string
+                  nextAttemptAt:
+                    description: No attempt starts before this time.
+                    format: date-time
+                    type: string
+                  result:
+                    description: The outcome of the attempt.
+                    enum:
+                    - Running
+                    - Succeeded
+                    - Failed
+                    type: string
+                required:
+                - action
+                - attempts
+                - generation
+                - result
+                type: object
+              failedOver:
+                description: The patterns of spec.failOver that have acted.
+                items:
+                  type: string
+                type: array
+              findings:
+                description: The first 20 differences and parts that do not move.
+                  `millrace link show` has more.
+                items:
+                  properties:
+                    blocking:
+                      description: With false, it is a warning.
+                      type: boolean
+                    message:
+                      description: The cause and the fix.
+                      type: string
+                    reason:
+                      description: One word for programs, such as Diverged or Conflict.
+                      type: string
+                    subject:
+                      description: The topic, partition, group, subject or queue.
+                      type: string
+                  required:
+                  - blocking
+                  - message
+                  - reason
+                  - subject
+                  type: object
+                type: array
+              lagSeconds:
+                description: The age of the newest state of the source that is wholly
+                  copied, rounded up. Absent until the first copy is complete.
+                format: int64
+                type: integer
+              members:
+                description: The numbers of topics or virtual hosts.
+                properties:
+                  promoted:
+                    description: Those that are promoted or have failed over.
+                    format: int32
+                    type: integer
+                  stopped:
+                    description: Those that have stopped.
+                    format: int32
+                    type: integer
+                  total:
+                    description: All that the link has.
+                    format: int32
+                    type: integer
+                required:
+                - promoted
+                - stopped
+                - total
+                type: object
+              observedAt:
+                description: When the brokers gave the figures. The operator asks
+                  every 10 seconds.
+                format: date-time
+                type: string
+              observedGeneration:
+                description: Generation of the spec that this status describes.
+                format: int64
+                type: integer
+              percent:
+                description: The share of copied in the sum of copied and remaining.
+                format: int32
+                type: integer
+              remaining:
+                description: Records or messages that are only at the source.
+                format: int64
+                type: integer
+              secretVersion:
+                description: The uid and the resourceVersion of the Secret that the
+                  brokers have.
+                type: string
+              sourceId:
+                description: The source's cluster id, or RabbitMQ's cluster name.
+                type: string
+              state:
+                description: Absent while the brokers do not tell it.
+                enum:
+                - Copying
+                - Following
+                - Paused
+                - NeedsCredentials
+                - Unreachable
+                - Stopped
+                - Promoting
+                - Promoted
+                - null
+                type: string
+            type: object
+        required:
+        - spec
+        title: Link
         type: object
     selectableFields:
     - jsonPath: .spec.clusterRef.name
@@ -16081,7 +17187,7 @@ metadata:
 rules:
   # Reads the resources.
   - apiGroups: [millrace.dev]
-    resources: [brokerclusters, topics, queues, exchanges, consumergroups, users, schemas, eventcontracts, backups, restores]
+    resources: [brokerclusters, topics, queues, exchanges, consumergroups, users, schemas, eventcontracts, backups, restores, links]
     verbs: [list, watch]
   # Reads a cluster's status afresh: it records the operations under way.
   - apiGroups: [millrace.dev]
@@ -16089,7 +17195,7 @@ rules:
     verbs: [get]
   # Looks at what lives in the brokers before it acts there, and sets its finalizer.
   - apiGroups: [millrace.dev]
-    resources: [topics, queues, exchanges, consumergroups, users, schemas, eventcontracts, backups, restores]
+    resources: [topics, queues, exchanges, consumergroups, users, schemas, eventcontracts, backups, restores, links]
     verbs: [get, patch]
   # Where owner references are guarded: own objects that block the owner's deletion.
   - apiGroups: [millrace.dev]
@@ -16097,7 +17203,7 @@ rules:
     verbs: [update]
   - apiGroups: [millrace.dev]
     resources: [brokerclusters/status, topics/status, queues/status, exchanges/status, consumergroups/status, users/status,
-      schemas/status, eventcontracts/status, backups/status, restores/status]
+      schemas/status, eventcontracts/status, backups/status, restores/status, links/status]
     verbs: [patch]
   # Applies a cluster's objects (apply is patch, and create for what is new), after it has read whose they are.
   # Deletes a StatefulSet, without its pods, to change its claim template.
@@ -16187,7 +17293,7 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
   - apiGroups: [millrace.dev]
-    resources: [brokerclusters, topics, queues, exchanges, consumergroups, users, schemas, eventcontracts, backups, restores]
+    resources: [brokerclusters, topics, queues, exchanges, consumergroups, users, schemas, eventcontracts, backups, restores, links]
     verbs: [get, list, watch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -16203,7 +17309,7 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
   - apiGroups: [millrace.dev]
-    resources: [brokerclusters, topics, queues, exchanges, consumergroups, users, schemas, eventcontracts, backups, restores]
+    resources: [brokerclusters, topics, queues, exchanges, consumergroups, users, schemas, eventcontracts, backups, restores, links]
     verbs: [create, update, patch, delete, deletecollection]
   - apiGroups: [millrace.dev]
     resources: [brokerclusters/scale]

@@ -7,12 +7,13 @@ use kube::{CustomResource, KubeSchema};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::argument::{Argument, lacks, one_line};
+use crate::argument::{Argument, lacks, lacks_when, one_line};
 use crate::quantity::{Amount, Bytes};
 
 mod access_status;
 mod backup;
 mod external;
+mod links;
 mod operation;
 mod progress;
 mod recovery;
@@ -26,10 +27,12 @@ pub use access_status::{
     Rotation, RotationPhase,
 };
 pub use backup::{
-    BACKUP_HEALTHY, Backup, BackupStatus, CONFIRM_STORE_CHANGE, ObjectStore, RESTORE_HELD,
-    RESTORED, Restore, RestorePhase, RestoreStatus, SELF_CONTAINED, TIERING_HEALTHY,
+    BACKUP_HEALTHY, Backup, BackupStatus, CONFIRM_STORE_CHANGE, HANDED_OVER, ObjectStore, Order,
+    RESTORE_HELD, RESTORED, Restore, RestorePhase, RestoreStatus, SELF_CONTAINED, STANDBY,
+    TIERING_HEALTHY, TakeOver,
 };
 pub use external::{Access, ExternalListener, ExternalPorts, Routing, ServiceType, TrafficPolicy};
+pub use links::Links;
 pub use operation::{
     APPROVE_RESTART, Rebalance, RebalanceAction, Rebuild, RebuildPolicy, Update, UpdateStrategy,
 };
@@ -80,9 +83,12 @@ pub const CERTIFICATES_HEALTHY: &str = "CertificatesHealthy";
     validation = Rule::new("!quantity(string(self.spec.storage.size)).isLessThan(quantity(string(oldSelf.spec.storage.size))) || (has(oldSelf.status) && has(oldSelf.status.storage) && !quantity(string(self.spec.storage.size)).isLessThan(quantity(string(oldSelf.status.storage.size))))")
         .field_path(".spec.storage.size")
         .message("storage.size cannot shrink, because Kubernetes cannot shrink a volume: keep at least status.storage.size"),
-    validation = Rule::new("!has(self.spec.restore) || (has(oldSelf.spec.restore) && self.spec.restore == oldSelf.spec.restore) || ((has(oldSelf.status) && has(oldSelf.status.restore)) ? oldSelf.status.restore.phase in ['Preparing', 'Copying'] : has(oldSelf.spec.restore))")
+    validation = Rule::new("!has(self.spec.restore) || (has(oldSelf.spec.restore) && self.spec.restore == oldSelf.spec.restore) || ((has(oldSelf.status) && has(oldSelf.status.restore)) ? oldSelf.status.restore.phase in ['Preparing', 'Copying'] : has(oldSelf.spec.restore)) || (has(self.spec.restore.follow) && self.spec.restore.follow && !has(self.spec.takeOver) && ((has(self.spec.handOver) && self.spec.handOver) || (has(self.spec.restore.discard) && self.spec.restore.discard)))")
         .field_path(".spec.restore")
-        .message("restore is only for a new cluster, and cannot change once that serves: create another BrokerCluster, or use a Restore"),
+        .message("restore is only for a new cluster, and cannot change once that serves: create another BrokerCluster, or use a Restore. To become a standby, a cluster needs restore.follow, either handOver or restore.discard, and no takeOver"),
+    validation = Rule::new("has(self.spec.restore) || !has(oldSelf.spec.restore) || !has(oldSelf.status) || !has(oldSelf.status.restore) || oldSelf.status.restore.phase != 'Following'")
+        .field_path(".spec.restore")
+        .message("a standby needs restore: set takeOver first, and remove both once the cluster has taken over"),
     scale(
         spec_replicas_path = ".spec.replicas",
         status_replicas_path = ".status.replicas",
@@ -154,6 +160,14 @@ pub const CERTIFICATES_HEALTHY: &str = "CertificatesHealthy";
         .message("removing security opens the cluster to everybody: set security.keepPlainListeners to true first").field_path(".security"),
     validation = Rule::new("!has(self.backup) || has(self.objectStore)")
         .message("backup needs objectStore").field_path(".backup"),
+    validation = Rule::new("!has(self.takeOver) || (has(self.restore) && has(self.restore.follow) && self.restore.follow)")
+        .message("takeOver is for a standby, which has restore.follow").field_path(".takeOver"),
+    validation = Rule::new("!has(self.takeOver) || !has(self.handOver) || !self.handOver")
+        .message("takeOver and handOver contradict each other: remove the earlier one").field_path(".takeOver"),
+    validation = Rule::new("!has(self.handOver) || !self.handOver || has(self.backup)")
+        .message("handOver needs backup, which the standby follows").field_path(".handOver"),
+    validation = Rule::new(lacks_when("has(self.links)", "config", &["millrace.links.allow"]))
+        .message("millrace.links.allow would compete with links.allow: remove it").field_path(".config"),
     validation = Rule::new("!has(self.stopped) || !self.stopped || self.storage.reclaim == oldSelf.storage.reclaim")
         .message("storage.reclaim cannot change while the cluster is stopped: start it first").field_path(".storage"),
     validation = Rule::new("has(self.security) || !has(self.listeners.external) || self.listeners.external.all(l, l.access == 'InsecurePlaintext')")
@@ -274,8 +288,20 @@ pub struct BrokerClusterSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub backup: Option<Backup>,
     /// Starts a new cluster from a backup. It can be corrected until the cluster serves, and may stay afterwards.
+    /// With follow it makes a standby, also of a cluster that has handed over.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restore: Option<Restore>,
+    /// Makes a standby serve, which cannot be undone. Promote waits until the primary has handed over, and loses nothing.
+    /// FailOver starts from the newest point, and loses what the primary took later.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub take_over: Option<TakeOver>,
+    /// With true, the cluster closes to its clients and takes a last point for its standby. With false, it serves again: set
+    /// that only if no standby has taken over. Absent: the operator changes neither.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub hand_over: Option<bool>,
+    /// The addresses to which links and shovels may connect. Absent: none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub links: Option<Links>,
     /// The id of the data on volumes that an earlier cluster left. It is needed only when their claims
     /// were made anew. Absent: the id on the claims, or else a new one.
     #[serde(default, skip_serializing_if = "Option::is_none")]

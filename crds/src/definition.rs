@@ -9,6 +9,7 @@ use crate::broker_cluster::BrokerCluster;
 use crate::consumer_group::ConsumerGroup;
 use crate::event_contract::EventContract;
 use crate::exchange::Exchange;
+use crate::link::Link;
 use crate::queue::Queue;
 use crate::restore::Restore;
 use crate::schema::Schema;
@@ -39,6 +40,7 @@ pub fn all() -> Vec<Definition> {
         definition::<EventContract>(),
         definition::<Backup>(),
         definition::<Restore>(),
+        definition::<Link>(),
     ]
 }
 

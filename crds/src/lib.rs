@@ -23,6 +23,7 @@ pub mod event_contract;
 pub mod exchange;
 pub mod group_failures;
 pub mod group_offsets;
+pub mod link;
 pub mod queue;
 pub mod restore;
 pub mod schema;

@@ -10,8 +10,8 @@ from clients import PAGES as ALL_PAGES
 from clients import Tab
 from harness import DEADLINE_S, Cluster, until
 
-# The other pages need an object store, and test_backups.py visits them.
-PAGES = ALL_PAGES - {"backup-new", "backup-delete", "restore", "restore-job", "restore-finish"}
+# The other pages need an object store or a link. test_backups.py and test_links.py visit them.
+PAGES = ALL_PAGES - {"backup-new", "backup-delete", "restore", "restore-job", "restore-finish", "link"}
 
 
 def poison(channel: Any, queue: str, count: int) -> None:

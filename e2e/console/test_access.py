@@ -62,6 +62,8 @@ RIGHTS = [
     (f"job?{QUEUE}&id=first", "rwqa", "wa"),
     ("brokers", "ma", None),
     ("backups", "ma", None),
+    ("links", "ma", None),
+    ("link?name=gone", "ma", None),
     *((path, "a", "a") for path in ("backup-new", "backup-delete?name=gone", "restore", "restore-finish")),
     ("restore-job?id=gone", "ma", "a"),
     ("drain?broker=0&cancel=1", "a", "a"),

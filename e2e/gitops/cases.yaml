@@ -266,6 +266,18 @@
   message: "Completed: restored the topic"
   flux: Current
 
+- name: first-copy
+  kinds: [Link]
+  metadata: { generation: 1 }
+  status:
+    observedGeneration: 1
+    conditions:
+      - { type: Ready, status: "False", reason: Copying, message: the first copy is not complete, observedGeneration: 1 }
+      - { type: Reconciling, status: "True", reason: Copying, message: the first copy is not complete, observedGeneration: 1 }
+  argo: Progressing
+  message: "Copying: the first copy is not complete"
+  flux: InProgress
+
 - name: expired
   kinds: [Backup]
   metadata: { generation: 1 }

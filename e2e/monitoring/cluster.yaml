@@ -6,6 +6,7 @@ spec:
   storage: { size: 1Gi }
   objectStore: { url: "file://store" }
   backup: { interval: 1s }
+  links: { allow: ["localhost:9192"] }
   config:
     offsets.topic.num.partitions: 1
     transaction.state.log.num.partitions: 1
@@ -35,3 +36,9 @@ apiVersion: millrace.dev/v1alpha1
 kind: Topic
 metadata: { name: noise }
 spec: { clusterRef: { name: main }, partitions: 1 }
+---
+# The source has no topics, so the link changes no figure of the other panels.
+apiVersion: millrace.dev/v1alpha1
+kind: Link
+metadata: { name: old }
+spec: { clusterRef: { name: main }, kafka: { bootstrap: ["localhost:9192"], topics: { include: ["*"] } } }

@@ -38,6 +38,10 @@ millrace-cluster:
     Newest point: { value: [0, 60] }
     Oldest point: { value: *age }
     Logs behind: { value: 0 }
+    Stopped in links: { value: 0 }
+    Standby lag: { absent: true }
+    Link lag: { values: { old: [0, 60] } }
+    Left to copy: { values: { old: 0 } }
     Object store traffic: { values: { written: [60000, 1000000000] } }
 
 millrace-topic:

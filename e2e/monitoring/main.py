@@ -53,6 +53,8 @@ def main() -> None:
     read -= catalogue.operator_metrics(catalogue.ROOT)
     # These brokers have no TLS. The scenario `secured` checks the metrics of certificates.
     read = {metric for metric in read if not metric.startswith("millrace_certificate_")}
+    # The scenario `standby` checks this one.
+    read.remove("millrace_standby_lag_seconds")
     binary = os.environ["MILLRACE"]
     with (
         tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as folder,

@@ -80,6 +80,9 @@ def panel_problems(panel: Json, chosen: dict[str, str], wanted: Json) -> Iterato
     totals: dict[str, float] = {}
     for target in panel["targets"]:
         expression, legend = target["expr"], target["legendFormat"]
+        if wanted.get("absent"):
+            yield from (f"{expression} has data" for _ in answer(filled(expression, chosen), legend))
+            continue
         # `or` would hide a misspelt metric. Not every alert can fire here.
         for selector in SELECTOR.finditer(expression):
             if selector[1] != "ALERTS" and not ask("query", {"query": filled(selector[0], chosen)})["result"]:

@@ -54,7 +54,11 @@ def running(binary: str, manifests: str, folder: Path) -> Iterator[None]:
     """`manifests` is the rendered chart."""
     (folder / "pods.json").write_text(json.dumps({"items": [pod(broker, port) for broker, port in enumerate(ADMIN_PORTS)]}))
     subprocess.run([sys.executable, HERE.parent / "scenarios/prometheus.py", folder], input=manifests, text=True, check=True)
-    with prometheus(folder), cluster.running(binary, folder / "data", "-f", HERE / "cluster.yaml", cwd=folder) as local:
+    with (
+        prometheus(folder),
+        cluster.running(binary, folder / "source", "--brokers", "1", "--port-offset", "100", cwd=folder),
+        cluster.running(binary, folder / "data", "-f", HERE / "cluster.yaml", cwd=folder) as local,
+    ):
         try:
             yield
         finally:

@@ -21,6 +21,7 @@ TITLES = {
     "Dead letters": r"/v1/dead-letters",
     "Schemas, contracts and ledgers": r"/v1/(schemas|contracts|ledgers)",
     "Users, ACLs and quotas": r"/v1/(users|access|acls|quotas)",
+    "Links": r"/v1/links",
     "Ownership": r"/v1/(owners|applied)",
     "Other routes": r"",
 }

@@ -27,6 +27,7 @@ MODULES = {
     "EventContract": r"registry\.rs|(registry|plan)/contract",
     "Backup": r"action|(plan/)?backup",
     "Restore": r"action|(plan/)?restore",
+    "Link": r"action|(plan/)?link",
 }
 # The head of the page describes these conditions.
 SUMMARIES = {"Reconciling", "Stalled"}

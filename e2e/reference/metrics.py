@@ -24,6 +24,7 @@ TITLES = {
     "Queues": r"queues?_",
     "Schema checks and ledgers": r"checks_|ledger_",
     "Security": r"access_|audit_|certificate_|logins_",
+    "Links": r"link_",
     "Share groups": r"share_",
     "Tiered storage": r"tiering_",
     "Transactions": r"transactions_",

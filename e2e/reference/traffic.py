@@ -40,6 +40,7 @@ def flowing(ports: Ports) -> Iterator[Callable[[], None]]:
     copier = open_transaction(bootstrap, TOPIC)
     limit_producer(bootstrap, "throttled")
     declare_failures(ports.admin, "invoices", TOPIC)
+    declare_link(ports.admin, bootstrap)
     member = confluent_kafka.ShareConsumer({"bootstrap.servers": bootstrap, "group.id": "sharers"})
     member.subscribe([TOPIC])
     with contextlib.suppress(pika.exceptions.ProbableAuthenticationError):
@@ -111,6 +112,16 @@ def declare_contract(admin_port: int) -> None:
     for path, spec in specs.items():
         url = f"http://127.0.0.1:{admin_port}/v1/{path}"
         request = urllib.request.Request(url, json.dumps(spec).encode(), {"content-type": "application/json"}, method="PUT")
+        urllib.request.urlopen(request, timeout=DEADLINE_S).close()
+
+
+def declare_link(admin_port: int, bootstrap: str) -> None:
+    """The broker follows itself, and selects no topic."""
+    allow = {"configs": {"millrace.links.allow": "127.0.0.1"}}
+    link = {"spec": {"kafka": {"bootstrap": [bootstrap], "topics": {"include": ["none"]}}}}
+    for method, path, body in (("PATCH", "configs", allow), ("PUT", "links/old", link)):
+        url = f"http://127.0.0.1:{admin_port}/v1/{path}"
+        request = urllib.request.Request(url, json.dumps(body).encode(), {"content-type": "application/json"}, method=method)
         urllib.request.urlopen(request, timeout=DEADLINE_S).close()
 
 

@@ -1,7 +1,7 @@
-//! Resources that ask the brokers for one action: a `Backup` and a `Restore`. One reconcile serves both kinds.
+//! Resources that ask the brokers for an action: a `Backup`, a `Restore` and a `Link`. One reconcile serves these kinds.
 //!
-//! Unlike a [declared](crate::declared) object, the result has no owner and is never made again. The status records
-//! that the action has happened, so each reconcile reads the resource from the API server.
+//! Unlike a [declared](crate::declared) object, the result has no owner. The status records what has happened and must
+//! not be repeated, so each reconcile reads the resource from the API server.
 
 use std::future::Future;
 use std::marker::PhantomData;
@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use api::client::{self, Admin};
+use crds::broker_cluster::BrokerCluster;
 use crds::cluster_ref::ClusterRef;
 use crds::condition::{Finding, PAUSE, PAUSED, Summary};
 use kube::{Resource, ResourceExt};
@@ -30,6 +31,11 @@ const CLUSTER_INTERVAL: Duration = Duration::from_secs(10);
 const STALLED_INTERVAL: Duration = Duration::from_secs(30);
 
 pub(crate) trait Action: Kind {
+    /// The part of the brokers that the kind needs, as messages name it.
+    const FEATURE: &'static str = "backup";
+    /// The longest time between two looks, for a kind whose state changes by itself.
+    const INTERVAL: Option<Duration> = None;
+
     fn cluster_ref(&self) -> &ClusterRef;
 
     /// Whether the status is final, so that the brokers are not asked again.
@@ -39,6 +45,21 @@ pub(crate) trait Action: Kind {
 
     /// Whether deleting the resource calls [`Self::withdraw`].
     fn needs_finalizer(&self) -> bool;
+
+    /// With false, deleting the resource leaves the brokers alone.
+    fn may_withdraw(&self, _cluster: &BrokerCluster) -> bool {
+        true
+    }
+
+    /// The time for which the status is recent enough. Each write of a status starts another reconcile.
+    fn rest(&self) -> Option<Duration> {
+        None
+    }
+
+    /// The status while the brokers do not tell the state.
+    fn unobserved(&self) -> Self::Status {
+        self.status().cloned().unwrap_or_default()
+    }
 
     /// Starts the action, or looks at it. A paused resource only looks.
     fn advance(
@@ -107,6 +128,9 @@ impl<K: Action> Actor<K> {
         if object.is_settled() {
             return Ok(None);
         }
+        if let Some(rest) = object.rest() {
+            return Ok(Some(rest));
+        }
         let (directory, own) = (&self.desk.directory, object.namespace().unwrap_or_default());
         let (cluster, brokers) = match reach(directory, &self.installation, object.cluster(), &own)
         {
@@ -124,7 +148,7 @@ impl<K: Action> Actor<K> {
         };
         match Box::pin(object.advance(around, &self.installation)).await {
             Ok((status, summary)) => self.conclude(object, status, summary).await,
-            Err(error) => match refusal(&error) {
+            Err(error) => match refusal::<K>(&error) {
                 Some(summary) => self.tell(object, summary).await,
                 None => self.tell(object, error.summary()).await.and(Err(error)),
             },
@@ -135,7 +159,10 @@ impl<K: Action> Actor<K> {
         let (namespace, name) = object.cluster();
         // A cluster that is being deleted keeps its named backups in the store, and its jobs end with it.
         let cluster = self.desk.directory.cluster(namespace, name);
-        let has_cluster = cluster.is_some_and(|of| of.meta().deletion_timestamp.is_none());
+        let has_cluster = cluster.is_some_and(|of| {
+            of.meta().deletion_timestamp.is_none()
+                && of.valid().is_none_or(|of| object.may_withdraw(of))
+        });
         let is_forced = object.annotations().get(FORCE).is_some_and(|v| v == "true");
         if finalizer::is_set(object) && object.needs_finalizer() && has_cluster && !is_forced {
             if is_paused(object) {
@@ -161,10 +188,8 @@ impl<K: Action> Actor<K> {
         answer.doing("withdraw it").map(drop)
     }
 
-    /// Keeps the rest of the status.
     async fn tell(&self, object: &K, summary: Summary) -> Result<Option<Duration>, Error> {
-        let status = object.status().cloned().unwrap_or_default();
-        self.conclude(object, status, summary).await
+        self.conclude(object, object.unobserved(), summary).await
     }
 
     async fn conclude(
@@ -182,6 +207,7 @@ impl<K: Action> Actor<K> {
             _ => (Vec::new(), Some(STALLED_INTERVAL)),
         };
         let written = self.desk.conclude(object, status, &summary, findings);
+        let again = again.into_iter().chain(K::INTERVAL).min();
         written.await.map(|()| again)
     }
 }
@@ -193,13 +219,15 @@ pub(crate) fn paused() -> Summary {
 }
 
 /// `None` if the same request may succeed at once.
-fn refusal(error: &Error) -> Option<Summary> {
+pub(crate) fn refusal<K: Action>(error: &Error) -> Option<Summary> {
     let Error::Brokers { source, .. } = error else {
         return matches!(error, Error::Stalled { .. }).then(|| error.summary());
     };
     let cause = if source.unknown_part().is_some() {
-        let message =
-            "the brokers' image has no backup: upgrade it, then raise the feature level to 10";
+        let message = format!(
+            "the brokers' image has no {}: upgrade it, then raise the feature level to 10",
+            K::FEATURE
+        );
         Cause::new(NEEDS_LEVEL, message)
     } else if needs_level(source) {
         Cause::new(NEEDS_LEVEL, source.to_string())

@@ -34,6 +34,7 @@ mod external;
 mod fallback;
 mod fault_names;
 mod level;
+pub(crate) mod link_config;
 mod listeners;
 mod live_config;
 mod loss;
@@ -62,6 +63,7 @@ pub mod security_config;
 mod security_gate;
 pub(crate) mod single_replica;
 mod spread;
+mod standby;
 mod stop;
 mod storage;
 pub(crate) mod store_config;
@@ -258,6 +260,7 @@ impl Brokers {
         report::state(pass, &view, &deployed, refusal);
         backup::report(pass, &view);
         restore::report(pass, &view);
+        Box::pin(standby::step(pass, &view)).await;
         tiering::report(pass, &view);
         // While a pod is missing, or may be made anew as before, its configuration is unknown.
         let complete = (0..deployed.replicas).all(|id| view.pod(id).is_some());

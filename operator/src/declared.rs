@@ -48,7 +48,7 @@ pub use conditions::is_paused;
 pub(crate) use conditions::{Cause, Health};
 pub(crate) use confinement::{queue_demand, refusals_of, refused_uses, topic_demands};
 pub(crate) use installation::Installation;
-pub(crate) use reach::reach;
+pub(crate) use reach::{awaits_restore, hands_over, reach};
 pub(crate) use reconcile::Declarer;
 
 /// A kind that lives inside the brokers.

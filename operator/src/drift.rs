@@ -14,6 +14,7 @@ use crds::broker_cluster::{BrokerCluster, Tenant};
 use crds::consumer_group::ConsumerGroup;
 use crds::event_contract::EventContract;
 use crds::exchange::Exchange;
+use crds::link::Link;
 use crds::queue::Queue;
 use crds::restore::Restore;
 use crds::schema::Schema;
@@ -23,7 +24,7 @@ use kube::ResourceExt;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
-use crate::declared::Declared;
+use crate::declared::{Declared, hands_over};
 use crate::directory::{Directory, Name, allows};
 use crate::error::{Doing, Error, found};
 use crate::parsed::Parsed;
@@ -55,6 +56,7 @@ pub(crate) struct Resources {
     pub(crate) contracts: Watched<EventContract>,
     pub(crate) backups: Watched<Backup>,
     pub(crate) restores: Watched<Restore>,
+    pub(crate) links: Watched<Link>,
 }
 
 /// Follows all clusters for ever.
@@ -76,6 +78,7 @@ pub(crate) async fn follow(resources: &Resources, directory: &Directory) {
                     queues_digest: None,
                     access: None,
                     tenancy: None,
+                    is_handing_over: false,
                     groups_due: Instant::now(),
                     snapshot: Snapshot::default(),
                     views: HashMap::new(),
@@ -104,6 +107,7 @@ struct Follower {
     access: Option<u64>,
     /// The last `spec.tenants` and `spec.trustedNamespaces`.
     tenancy: Option<(Vec<Tenant>, Vec<String>)>,
+    is_handing_over: bool,
     groups_due: Instant,
     snapshot: Snapshot,
     views: Views,
@@ -149,6 +153,10 @@ impl Follower {
             .map(|own| &own.spec);
         let tenancy = spec.map(|spec| (spec.tenants.clone(), spec.trusted_namespaces.clone()));
         if self.tenancy != tenancy && std::mem::replace(&mut self.tenancy, tenancy).is_some() {
+            self.request_every_kind();
+        }
+        let is_handing_over = (own.as_ref()).is_some_and(|own| own.valid().is_some_and(hands_over));
+        if std::mem::replace(&mut self.is_handing_over, is_handing_over) != is_handing_over {
             self.request_every_kind();
         }
         let has_new = self.has_new(own.as_slice())

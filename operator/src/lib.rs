@@ -27,6 +27,7 @@ mod error;
 mod exchange;
 mod finalizer;
 mod lease;
+mod link;
 mod metrics;
 mod parsed;
 mod pki;

@@ -135,6 +135,7 @@ pub async fn run(options: Options, manifests: Manifests, out: impl Write) -> Res
     }
     let security = manifests.local_security(options.tls)?;
     let store_secrets = manifests.store_secrets()?;
+    manifests.check_link_secrets()?;
     let spec = manifests.cluster.as_ref().map(|c| &c.resource.spec);
     let dir = open_data_dir(&options, &manifests)?;
     let layout = lay_out(&options, &dir, security)?;
@@ -578,6 +579,7 @@ impl Manifests {
             .chain(self.contracts.iter().map(|l| l.resource.name_any()))
             .chain(self.backups.iter().map(|l| l.resource.name_any()))
             .chain(self.restores.iter().map(|l| l.resource.name_any()))
+            .chain(self.links.iter().map(|l| l.resource.name_any()))
             .collect()
     }
 }

@@ -13,6 +13,7 @@ pub mod contract;
 pub mod exchange;
 pub mod failure;
 pub mod group;
+pub mod link;
 pub mod queue;
 pub mod restore;
 pub mod schema;

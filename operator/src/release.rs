@@ -5,6 +5,7 @@ use crds::backup::Backup;
 use crds::consumer_group::ConsumerGroup;
 use crds::event_contract::EventContract;
 use crds::exchange::Exchange;
+use crds::link::Link;
 use crds::queue::Queue;
 use crds::restore::Restore;
 use crds::schema::Schema;
@@ -30,6 +31,7 @@ pub(crate) async fn all(client: &Client, scope: &Scope) -> Result<(), Error> {
     kind::<EventContract>(client, scope).await?;
     kind::<Backup>(client, scope).await?;
     kind::<Restore>(client, scope).await?;
+    kind::<Link>(client, scope).await?;
     kind::<User>(client, scope).await
 }
 

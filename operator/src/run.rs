@@ -11,6 +11,7 @@ use crds::broker_cluster::BrokerCluster;
 use crds::consumer_group::ConsumerGroup;
 use crds::event_contract::EventContract;
 use crds::exchange::Exchange;
+use crds::link::Link;
 use crds::queue::Queue;
 use crds::restore::Restore;
 use crds::schema::Schema;
@@ -199,6 +200,7 @@ async fn work(client: Client, args: &Args, metrics: Metrics, kinds: Kinds, stop:
                         .declare_once_served(&scope, &desk, &own, stop.clone()),
                     kinds.backups.act(&scope, &desk, &own, stop.clone()),
                     kinds.restores.act(&scope, &desk, &own, stop.clone()),
+                    kinds.links.act(&scope, &desk, &own, stop.clone()),
                 )
             };
             let grace = Duration::from_secs(args.owner_grace_seconds.into());
@@ -235,6 +237,7 @@ struct Kinds {
     contracts: Controller<EventContract>,
     backups: Controller<Backup>,
     restores: Controller<Restore>,
+    links: Controller<Link>,
 }
 
 impl Kinds {
@@ -250,6 +253,7 @@ impl Kinds {
             contracts: self.contracts.watched.clone(),
             backups: self.backups.watched.clone(),
             restores: self.restores.watched.clone(),
+            links: self.links.watched.clone(),
         }
     }
 }

@@ -8,6 +8,7 @@ use crds::condition::{self, Finding};
 use crds::consumer_group::{ConsumerGroup, ConsumerGroupStatus};
 use crds::event_contract::{EventContract, EventContractStatus};
 use crds::exchange::{Exchange, ExchangeStatus};
+use crds::link::{Link, LinkStatus};
 use crds::queue::{Queue, QueueStatus};
 use crds::restore::{Restore, RestoreStatus};
 use crds::schema::{Schema, SchemaStatus};
@@ -75,6 +76,13 @@ kind!(Schema, SchemaStatus);
 kind!(EventContract, EventContractStatus);
 kind!(Backup, BackupStatus);
 kind!(Restore, RestoreStatus);
+kind!(Link, LinkStatus);
+
+/// Rounds up, so that a status never shows less lag than was observed.
+pub(crate) fn whole_seconds(seconds: f64) -> i64 {
+    let duration = std::time::Duration::try_from_secs_f64(seconds.ceil()).unwrap_or_default();
+    i64::try_from(duration.as_secs()).unwrap_or(i64::MAX)
+}
 
 /// A status keeps whole seconds.
 pub(crate) fn time(time_ms: i64) -> Option<Time> {

@@ -71,8 +71,15 @@
 //! | `GET`, `PUT`, `DELETE /v1/backups/{name}` | [`NamedBackupSpec`] | [`NamedBackup`]; 204 |
 //! | `GET /v1/restore` | | [`ClusterRestore`]; answers before the broker serves |
 //! | `POST /v1/restore/finish` | | [`ClusterRestore`]; ends the hold; idempotent |
+//! | `POST /v1/standby/promote`, `/fail-over` | | [`ClusterRestore`]; orders a standby to start; idempotent; `promote` is 409 without a final point |
+//! | `GET`, `POST`, `DELETE /v1/handover` | | [`Handover`]; shows, begins or cancels it; idempotent |
 //! | `GET /v1/restores` | | `[`[`RestoreJob`]`]` |
 //! | `GET`, `PUT`, `DELETE /v1/restores/{id}?dry_run` | [`RestoreSpec`] | [`RestoreJob`]; starts a job once for each id, or cancels it |
+//! | `GET /v1/links` | | `[`[`Link`]`]` |
+//! | `GET`, `PUT`, `DELETE /v1/links/{name}` | [`LinkRequest`] | [`Link`]; [`Put`]`<`[`Link`]`>`; 204 |
+//! | `POST /v1/links/{name}/check` | [`LinkRequest`] | [`LinkReport`]; changes nothing, and the link need not exist |
+//! | `POST /v1/links/{name}/pause`, `/resume` | | [`Link`]; both are idempotent |
+//! | `POST /v1/links/{name}/verify`, `/promote`, `/fail-over`, `/resync` | [`LinkSelection`] | [`LinkReport`] |
 //! | `GET /v1/security` | | [`Security`] of the broker that answers |
 //! | `GET /v1/listeners` | | `[`[`Advertised`]`]` of brokers with TLS, SASL or several Kafka listeners |
 //! | `GET /v1/users` | | `[`[`User`]`]` |
@@ -138,6 +145,7 @@ mod group;
 mod health;
 mod ledger;
 mod letter;
+mod link;
 mod log_dir;
 mod message;
 mod offsets;
@@ -194,6 +202,11 @@ pub use letter::{
     DeadLetterQueue, DeadLetterTopic, Letter, LetterAction, LetterFilter, LetterJob, LetterJobSpec,
     LetterJobState, LetterPage, LetterPosition, LetterSearch, LetterStore,
 };
+pub use link::{
+    KafkaSource, Link, LinkCredentials, LinkFinding, LinkMember, LinkMessages, LinkReport,
+    LinkRequest, LinkSelection, LinkSpec, LinkState, LinkStatus, MirrorWrites, NameFilter,
+    RabbitSource, matches_any,
+};
 pub use log_dir::{LogDir, LogDirs, ReplicaSize};
 pub use message::{
     AmqpDetails, Decoded, Message, MessageFilter, MessagePage, MessageSearch, MessagesFrom,
@@ -219,7 +232,8 @@ pub use restart::{
     Drain, PERMIT_TTL_MS_MAX, Permit, PermitRelease, PermitRequest, QuorumGroup, Verdict,
 };
 pub use restore::{
-    ClusterRestore, RestoreJob, RestoreKind, RestorePhase, RestoreSpec, RestoreState, RestoredPoint,
+    ClusterRestore, Handover, HandoverPhase, RestoreJob, RestoreKind, RestorePhase, RestoreSpec,
+    RestoreState, RestoredPoint,
 };
 pub use route::{RouteCheck, RouteStep, RouteTest, RouteTrace};
 pub use salvage::{DamagedRange, SalvageOutcome, Salvaged};

@@ -28,6 +28,7 @@ mod details;
 mod failure;
 mod figures;
 mod kafka;
+mod link;
 mod message;
 mod owner;
 mod rebalance;

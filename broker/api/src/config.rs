@@ -4,6 +4,7 @@
 //! The tables `config/{topic,broker,group}.tsv` are the one source; the admin calls, the operator
 //! and the broker itself read them here. Owns no values: those come in as [`Layers`].
 
+pub mod allow;
 mod definition;
 mod docs;
 mod effect;

@@ -83,6 +83,15 @@ pub const QUEUE_PARKED_KEYS: &str = "millrace_queue_parked_keys";
 /// absent while a partition has no leader. Labels `vhost`, `queue`.
 pub const QUEUE_SOURCE_LAG: &str = "millrace_queue_source_lag";
 
+/// Gauge by `link`, on the controller, as are the following ones. Absent until the first copy is complete, and after the promotion.
+pub const LINK_LAG_SECONDS: &str = "millrace_link_lag_seconds";
+pub const LINK_REMAINING_RECORDS: &str = "millrace_link_remaining_records";
+/// The number of topics or virtual hosts that have stopped.
+pub const LINK_STOPPED: &str = "millrace_link_stopped";
+pub const LINK_PAUSED: &str = "millrace_link_paused";
+/// 1 while the link cannot reach its source or lacks its credentials.
+pub const LINK_UNREACHABLE: &str = "millrace_link_unreachable";
+
 /// Gauge by `listener`, seconds since 1970.
 pub const CERTIFICATE_EXPIRY_TIMESTAMP: &str = "millrace_certificate_expiry_timestamp_seconds";
 /// Gauge by `listener`: 1 while the certificate files cannot be used, or the certificate has expired.
@@ -126,3 +135,5 @@ pub const LEDGER_KEEP_SECONDS: &str = "millrace_ledger_keep_seconds";
 pub const LEDGER_UNWRITTEN: &str = "millrace_ledger_unwritten";
 /// Counter of outcomes that the journal will never have.
 pub const LEDGER_JOURNAL_DROPPED: &str = "millrace_ledger_journal_dropped";
+/// Gauge, the age of the newest point that a standby has applied.
+pub const STANDBY_LAG_SECONDS: &str = "millrace_standby_lag_seconds";

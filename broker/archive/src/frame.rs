@@ -37,7 +37,7 @@ impl Framed for Footer {
     const KIND: [u8; 4] = *b"MRFT";
 }
 
-pub(crate) fn crc(bytes: &[u8]) -> u32 {
+pub fn crc(bytes: &[u8]) -> u32 {
     crc_fast::checksum(crc_fast::CrcAlgorithm::Crc32Iscsi, bytes) as u32
 }
 

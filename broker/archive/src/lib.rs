@@ -33,6 +33,7 @@ mod tests;
 
 pub use bucket::Counts;
 pub use error::Error;
+pub use frame::crc;
 pub use head::{Covered, Head, Position, Wanted};
 pub use location::{InvalidSetting, Location};
 pub use parcels::Parcels;

@@ -8,7 +8,7 @@ use futures::{StreamExt, TryStreamExt};
 use model::archive::{LogKey, ManifestRef};
 
 use crate::read::{self, Read, ahead, flat};
-use crate::{Catalog, Chunk, Error, Head, Piece, Point, Slab, Timeline};
+use crate::{Catalog, Chunk, Error, Head, Parcel, Piece, Point, Slab, Timeline};
 
 /// Requests of about 4 MiB each.
 const READS_AHEAD: usize = 8;
@@ -57,6 +57,29 @@ impl Timeline {
         }
         let slabs = self.slab_reads(&catalog, &logs);
         let reads = slabs.chain(self.piece_reads(Tally::new(catalog, logs)));
+        self.chunks(reads.boxed())
+    }
+
+    /// The pieces of each log from its own first point to `last`, in order. The caller knows that they continue its logs.
+    pub fn pieces(
+        &self,
+        firsts: BTreeMap<LogKey, u64>,
+        last: u64,
+    ) -> BoxStream<'static, Result<(LogKey, Chunk, bool), Error>> {
+        let numbers = firsts.values().copied().min().unwrap_or(u64::MAX)..=last;
+        let reads = move |point: Point| {
+            let (mut reads, number) = (Vec::new(), point.summary.point.number);
+            let is_wanted = |piece: &Piece| firsts.get(&piece.log).is_some_and(|of| *of <= number);
+            for mut parcel in point.body.parcels {
+                parcel.pieces.retain(is_wanted);
+                reads.extend(parcel_reads(parcel));
+            }
+            reads
+        };
+        self.chunks(flat(self.points(numbers).map_ok(reads).boxed()))
+    }
+
+    fn chunks(&self, reads: Reads) -> BoxStream<'static, Result<(LogKey, Chunk, bool), Error>> {
         let store = self.store.clone();
         let fetch = move |read: Read<Tag>| read.fetch(store.clone());
         let chunks = flat(ahead(reads, READS_AHEAD, fetch)).map(|fetched| {
@@ -170,17 +193,7 @@ impl Tally {
                 self.count(point.summary.point.number, piece)
                     && self.catalog.heads.get(&piece.log).is_some_and(is_read)
             });
-            let extents = parcel.pieces.into_iter().map(|piece| {
-                let tag = Tag {
-                    log: piece.log,
-                    from: piece.from,
-                    to: piece.to,
-                    max_time_ms: NO_TIME,
-                    is_from_slab: false,
-                };
-                (piece.extent, tag)
-            });
-            reads.extend(read::plan(parcel.object, extents));
+            reads.extend(parcel_reads(parcel));
         }
         reads
     }
@@ -214,6 +227,20 @@ impl Catalog {
             first.min(since.number)
         })
     }
+}
+
+fn parcel_reads(parcel: Parcel) -> Vec<Read<Tag>> {
+    let extents = parcel.pieces.into_iter().map(|piece| {
+        let tag = Tag {
+            log: piece.log,
+            from: piece.from,
+            to: piece.to,
+            max_time_ms: NO_TIME,
+            is_from_slab: false,
+        };
+        (piece.extent, tag)
+    });
+    read::plan(parcel.object, extents)
 }
 
 fn until_error<T: Send + 'static>(

@@ -50,6 +50,14 @@ impl Timeline {
         self.take_summary(number, &mut &bytes[..])
     }
 
+    /// As [`Self::summary`], for a point that may not be written yet.
+    pub async fn find(&self, number: u64) -> Result<Option<Summary>, Error> {
+        let (path, range) = (self.path(number), 0..SUMMARY_BYTES_MAX as u64);
+        let bytes = self.store.bucket.find(&path, range).await?;
+        let summary = bytes.map(|bytes| self.take_summary(number, &mut &bytes[..]));
+        summary.transpose()
+    }
+
     /// One result for each number, in order.
     pub fn summaries(
         &self,
@@ -64,9 +72,22 @@ impl Timeline {
     }
 
     pub async fn catalog(&self, number: u64) -> Result<Catalog, Error> {
+        self.catalog_after(None, number).await
+    }
+
+    /// As [`Self::catalog`]. It reads only the points behind `known`, if that is an earlier point with the same checkpoint.
+    pub async fn catalog_after(
+        &self,
+        known: Option<Catalog>,
+        number: u64,
+    ) -> Result<Catalog, Error> {
         let last = self.point(number).await?;
-        let mut earlier = self.points(last.summary.checkpoint..=number - 1);
-        let mut catalog = None;
+        let mut catalog = known.filter(|Catalog { summary, .. }| {
+            (summary.timeline, summary.checkpoint) == (self.id, last.summary.checkpoint)
+                && summary.point.number < number
+        });
+        let first = catalog.as_ref().map(|of| of.summary.point.number + 1);
+        let mut earlier = self.points(first.unwrap_or(last.summary.checkpoint)..=number - 1);
         while let Some(point) = earlier.try_next().await? {
             if point.summary.checkpoint != last.summary.checkpoint {
                 let path = self.path(point.summary.point.number);

@@ -42,8 +42,8 @@ pub use logins::{Logins, UsersError};
 pub use permissions::Permissions;
 pub use rights::{Rights, scope_action};
 pub use security::{
-    Resumed, Security, SessionCookies, SessionLogin, SessionRefused, SessionToken, StartError,
-    Unauthenticated,
+    Author, Resumed, Security, SessionCookies, SessionLogin, SessionRefused, SessionToken,
+    StartError, Unauthenticated,
 };
 pub use settings::{AdminPlaintext, Limits, Settings};
 pub use users::{InvalidUsers, Users, algorithm_of, hashed, is_hash, is_password, users_file_line};

@@ -72,6 +72,11 @@ impl Listener {
 
     /// Without TLS, SASL or ACLs.
     pub fn plain(kind: Kind) -> Arc<Self> {
+        Self::in_process(kind, false)
+    }
+
+    /// For a client inside the broker, which needs neither TLS nor SASL.
+    pub fn in_process(kind: Kind, checks_acls: bool) -> Arc<Self> {
         Arc::new(Self {
             name: format!("{kind:?}").to_uppercase().into(),
             kind,
@@ -80,7 +85,7 @@ impl Listener {
             transport: Transport::Plain,
             mechanisms: Vec::new(),
             reauth_after: Vec::new(),
-            checks_acls: false,
+            checks_acls,
             routes_by_sni: false,
             proxies: Proxies::default(),
             rules: Rules::default(),

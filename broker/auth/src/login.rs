@@ -51,6 +51,14 @@ impl Login {
         }
     }
 
+    /// The same user, who may do everything in a virtual host in which it has no permission.
+    pub(crate) fn into_trusted(self) -> Self {
+        Self {
+            trusted: true,
+            ..self
+        }
+    }
+
     /// A Kafka client on a listener that asks for no name.
     pub fn anonymous() -> Self {
         Self::unstored("ANONYMOUS", Proof::None)

@@ -1,5 +1,6 @@
 //! Authenticates the clients of every front, and signals changes of access.
 
+mod author;
 mod changes;
 mod default_login;
 mod handshake;
@@ -31,6 +32,7 @@ use super::settings::{AclSettings, Limits, Settings, TokenSecret};
 use super::throttle::Throttle;
 use super::{Listeners, Login, Logins, Origin, Proof, UsersError};
 
+pub use author::Author;
 pub use header::Unauthenticated;
 pub(crate) use session::random_text;
 pub use session::{Resumed, SessionCookies, SessionLogin, SessionRefused, SessionToken};
@@ -123,6 +125,10 @@ impl Security {
 
     pub fn register(&self, telemetry: &Telemetry) {
         self.0.metrics.register(telemetry, &self.0.listeners);
+    }
+
+    pub fn door(&self) -> &metadata::Door {
+        self.0.metadata.door()
     }
 
     pub fn logins(&self) -> &Logins {

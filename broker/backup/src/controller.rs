@@ -27,6 +27,7 @@ use uuid::Uuid;
 use crate::Backups;
 use crate::settings::Schedule;
 use crate::status::has_tiered;
+pub(crate) use draft::{is_excluded, name as log_name};
 use ownership::Ownership;
 use writer::Writer;
 

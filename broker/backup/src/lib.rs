@@ -35,6 +35,7 @@ use broker_queue::Queues;
 use broker_raft::Groups;
 use broker_runtime::telemetry::Telemetry;
 use futures::future::BoxFuture;
+use machine::metadata::image::Image;
 use tokio_util::sync::CancellationToken;
 
 use controller::{Controller, Observed};
@@ -151,6 +152,19 @@ impl Backups {
 
     pub fn is_enabled(&self) -> bool {
         self.settings.schedule.is_some()
+    }
+
+    /// Names data that no point of this cluster has.
+    pub(crate) fn lacking(&self, image: &Image) -> Option<String> {
+        let Some(schedule) = &self.settings.schedule else {
+            return Some("the cluster takes no backup".to_owned());
+        };
+        let mut topics = image.topics.values();
+        let topic = topics.find(|topic| controller::is_excluded(topic, schedule))?;
+        Some(format!(
+            "no point has the records of the topics in millrace.backup.exclude, such as {}",
+            topic.name
+        ))
     }
 
     pub async fn status(&self) -> BackupStatus {

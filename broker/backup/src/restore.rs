@@ -5,6 +5,7 @@
 //!
 //! ```text
 //! cluster: director: point -> staged image => copier on each broker: replicas => director: opens
+//! standby: see [`standby`]
 //! job:     admin API: point -> plan -> metadata => workers: replicas or messages => controller: completes
 //! ```
 
@@ -13,6 +14,7 @@ mod copier;
 mod copy;
 mod director;
 mod directory;
+mod handover;
 mod inherited;
 mod jobs;
 mod order;
@@ -22,6 +24,7 @@ mod publisher;
 mod report;
 mod settings;
 mod slab_copy;
+mod standby;
 mod tiered;
 mod trouble;
 mod view;
@@ -90,6 +93,10 @@ struct Inner {
     /// A plan holds a whole image, so one is made at a time.
     planning: Mutex<()>,
     plans: plans::Plans,
+    /// Set once the broker serves.
+    backups: OnceLock<crate::Backups>,
+    /// Held by the thread that works on the files of a standby.
+    disk: Arc<Mutex<()>>,
 }
 
 impl Restores {
@@ -104,6 +111,8 @@ impl Restores {
         let awaited = parts.settings.as_ref();
         let awaited = awaited.filter(|_| holds_back(&image, true));
         let reporter = Reporter::new(parts.epoch, awaited.map(Settings::keys));
+        let follows = parts.settings.as_ref().filter(|of| of.follows);
+        reporter.edit(|report| report.follows = follows.map(Settings::keys));
         reporter.serve(&parts.mesh);
         Self(Arc::new(Inner {
             settings: parts.settings,
@@ -118,6 +127,8 @@ impl Restores {
             store: OnceLock::new(),
             planning: Mutex::new(()),
             plans: plans::Plans::default(),
+            backups: OnceLock::new(),
+            disk: Arc::default(),
         }))
     }
 
@@ -158,11 +169,12 @@ impl Restores {
         let ignored = settings.filter(|_| opened.is_none());
         self.0.reporter.end_waiting(ignored.map(Settings::store));
         if let Some(opened) = opened {
+            let _turn = self.0.disk.lock().await;
             let ended = copier::end(self, groups, opened).await;
             ended.map_err(|trouble| trouble.to_string())?;
         }
         if settings.is_some() {
-            let status = view::cluster(&image, settings, &report::Reports::new());
+            let status = view::cluster(&image, settings, &report::Reports::new(), 0);
             match status.problem {
                 Some(problem) => tracing::error!("{}; {problem}", status.message),
                 None => tracing::info!("{}", status.message),
@@ -222,12 +234,14 @@ impl Restores {
         let image = self.0.metadata.image();
         // Another broker may have keys that this one lacks.
         let is_unrestored = image.restore.cluster.is_none() && image.level >= LEVEL;
-        let reports = match self.is_pending() || is_unrestored {
+        let settings = self.0.settings.as_ref();
+        let fails_back = settings.is_some_and(|of| standby::failback::is_asked(&image, of));
+        let reports = match self.is_pending() || is_unrestored || fails_back {
             true => report::gather(&self.0.mesh).await,
             false => report::Reports::new(),
         };
         let image = self.0.metadata.image();
-        view::cluster(&image, self.0.settings.as_ref(), &reports)
+        view::cluster(&image, settings, &reports, self.0.metadata.now_ms())
     }
 
     /// Ends the hold, if the cluster is held.
@@ -265,6 +279,9 @@ impl Restores {
         match Store::open(&settings.location) {
             Ok(store) => {
                 self.0.reporter.follow(store.clone());
+                if settings.follows {
+                    return Box::pin(standby::run(self, settings, &store, groups)).await;
+                }
                 let copier = copier::run(self, settings, &store, groups);
                 tokio::join!(director::run(self, settings, &store), copier);
             }

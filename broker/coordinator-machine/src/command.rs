@@ -29,6 +29,8 @@ pub enum Command {
     Start(Vec<super::Goal>),
     /// Commits how far the brokers have fed the group's inbox from these partitions.
     CommitSource(Vec<super::Goal>),
+    /// Stores a link's offsets, unless the group is in use here.
+    Copy(super::OffsetCopy),
     /// Time has passed: run the deadlines that are due; answers nothing of its own.
     Elapse,
     /// Drops offsets past their retention, and the group when nothing is left; answers nothing.

@@ -84,6 +84,7 @@ impl<'a> Draft<'a> {
             | Command::CreateShareGroup
             | Command::Reset(_)
             | Command::Start(_)
+            | Command::Copy(_)
             | Command::CommitSource(_) => {}
         }
         self.finish()

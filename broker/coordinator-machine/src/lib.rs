@@ -29,6 +29,7 @@
 
 mod command;
 mod config;
+mod copy;
 mod draft;
 mod inspect;
 mod join;
@@ -59,6 +60,7 @@ use std::sync::Arc;
 
 pub use command::{Command, Commit, CommitPartition, Heartbeat, Join, Leave, Leaving, Sync};
 pub use config::Config;
+pub use copy::{CopiedOffset, CopyOutcome, OffsetCopy};
 pub use inspect::{Description, Listed, MemberDescription};
 pub use member::Protocol;
 pub use modern::{

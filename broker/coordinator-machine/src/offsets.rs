@@ -16,7 +16,7 @@ use super::{Commit, CommitPartition, Error, GroupKind, OffsetKey, Record};
 pub struct Committed {
     /// The next offset to read.
     pub offset: i64,
-    /// Of the record before it; -1 when the client did not say.
+    /// Of the record before it; -1 when the client did not say. Clients get [`Committed::shown_leader_epoch`].
     pub leader_epoch: i32,
     /// Whatever the client wants to find again.
     pub metadata: Arc<str>,
@@ -141,7 +141,7 @@ impl Draft<'_> {
         };
         let value = Committed {
             offset: partition.offset,
-            leader_epoch: partition.leader_epoch,
+            leader_epoch: super::copy::client_epoch(partition.leader_epoch),
             metadata: partition.metadata,
             commit_ms: self.now_ms,
             expire_ms,

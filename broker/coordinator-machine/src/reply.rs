@@ -22,6 +22,7 @@ pub enum Reply {
     PatternTopics,
     Reset(Result<super::ResetPlan, super::ResetRefusal>),
     Start,
+    Copy(super::CopyOutcome),
     /// The standing of the group id after the command.
     CreateShareGroup(super::ShareGroupStatus),
 }

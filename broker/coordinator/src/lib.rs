@@ -12,6 +12,7 @@
 
 mod cluster;
 mod config;
+mod copied;
 mod groups;
 mod lag;
 mod listing;
@@ -42,6 +43,7 @@ use tokio::sync::watch;
 
 pub use cluster::Timeouts;
 pub use config::Config;
+pub use copied::{Arrival, OffsetSource};
 pub use groups::TOPIC as OFFSETS_TOPIC;
 pub use lag::{NAME_PRODUCERS, Report};
 pub use listing::Incomplete;
@@ -90,6 +92,7 @@ struct Inner {
     report: watch::Sender<Arc<Report>>,
     share_state: std::sync::OnceLock<Arc<dyn ShareState>>,
     leaders: std::sync::OnceLock<partition::leaders::Leaders>,
+    offset_source: std::sync::OnceLock<std::sync::Weak<dyn OffsetSource>>,
 }
 
 impl Coordinators {
@@ -116,6 +119,7 @@ impl Coordinators {
             report: watch::Sender::default(),
             share_state: std::sync::OnceLock::new(),
             leaders: std::sync::OnceLock::new(),
+            offset_source: std::sync::OnceLock::new(),
         }));
         mesh.serve(
             Service::Coordinator,
@@ -131,6 +135,9 @@ impl Coordinators {
     pub async fn submit(&self, group: &GroupId, command: Command) -> Result<Reply, Unavailable> {
         if matches!(command, Command::Delete) {
             self.before_delete(group).await?;
+        }
+        if copied::is_join(&command) {
+            self.before_join(group).await?;
         }
         self.0.groups.submit(group, Input::Group(command)).await
     }

@@ -40,6 +40,7 @@ pub async fn coordinators(metadata: metadata::Handle) -> Coordinators {
         report: tokio::sync::watch::Sender::default(),
         share_state: std::sync::OnceLock::new(),
         leaders: std::sync::OnceLock::new(),
+        offset_source: std::sync::OnceLock::new(),
     }))
 }
 

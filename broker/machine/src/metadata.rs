@@ -26,6 +26,7 @@ pub mod growth;
 pub mod image;
 pub mod indexes;
 pub mod kafka_feature;
+pub mod link;
 pub mod longest;
 pub mod owner;
 pub mod parameter;
@@ -96,6 +97,7 @@ impl Image {
 
     fn carry_out(&mut self, command: Command, now_ms: i64) -> Result<Reply, Refusal> {
         let level = self.level;
+        restore::standby::admit(self, &command)?;
         match command {
             Command::RegisterBroker {
                 id,
@@ -145,6 +147,7 @@ impl Image {
             } => {
                 topology::retention::protect(self, topic)?;
                 contract::protect(self, topic)?;
+                link::protect(self, topic)?;
                 topic::create_partitions(self, topic, count, assignments)
             }
             Command::AlterConfigs { resource, changes } => {
@@ -257,6 +260,7 @@ impl Image {
             }
             Command::Archive(request) => archive::carry_out(self, request, now_ms),
             Command::Restore(request) => restore::carry_out(self, request, now_ms),
+            Command::Link(request) => link::carry_out(self, request),
             Command::Recovery(request) => Ok(recovery::carry_out(self, request)),
             Command::Rebalance(request) => rebalance::carry_out(self, request, now_ms),
             Command::SetApplied {

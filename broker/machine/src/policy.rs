@@ -18,7 +18,7 @@ use crate::metadata::image::{Exchange, Queue, QueueKind, Vhost};
 use crate::metadata::policy::{ApplyTo, Policies, Policy};
 use crate::value::Table;
 
-pub use definition::{InvalidDefinition, check};
+pub use definition::{FEDERATION_KEYS, InvalidDefinition, check};
 pub use pattern::{
     PCRE_LEVEL, Pattern, Source, TooManySteps, large_classes, looks_around, needs_pcre,
 };

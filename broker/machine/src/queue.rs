@@ -295,6 +295,13 @@ impl Machine {
         self.consumers.single_active()
     }
 
+    /// Whether a consumer has room for a message. Negative priorities do not count, since federation consumes with one.
+    pub fn has_waiting_consumer(&self) -> bool {
+        self.consumers
+            .best_waiting_priority()
+            .is_some_and(|priority| priority >= 0)
+    }
+
     /// Consumers attached and not cancelled.
     pub fn consumer_count(&self) -> usize {
         self.consumers.active_len()

@@ -21,6 +21,7 @@ pub mod divergence;
 mod failing;
 mod followers;
 mod in_sync;
+pub mod mirror;
 mod missed;
 pub mod nearby;
 pub mod producers;
@@ -134,6 +135,7 @@ pub struct Replica {
     failing: Option<Failing>,
     /// Brokers that this one heard and hears no more.
     unheard: Arc<BTreeSet<BrokerId>>,
+    mirror: Option<mirror::Mirror>,
 }
 
 #[derive(Debug)]
@@ -192,6 +194,7 @@ impl Replica {
             missed: Missed::default(),
             failing: None,
             unheard: Arc::default(),
+            mirror: None,
         }
     }
 
@@ -343,6 +346,7 @@ impl Replica {
                     propose_after_ms: now_ms,
                     waiting,
                 });
+                self.seal();
                 effects.extend(self.settle(now_ms));
                 return effects;
             }
@@ -391,7 +395,8 @@ impl Replica {
 
     /// A follower has taken over bytes of the leader; both watermarks come from it.
     pub fn copied(&mut self, ends: Ends, leader_watermark: Offset) {
-        self.ends = ends;
+        let before = std::mem::replace(&mut self.ends, ends);
+        self.forget_copied_producers(before.end);
         self.follow_watermark(leader_watermark);
     }
 
@@ -408,6 +413,7 @@ impl Replica {
         for lost in before.retract(self.ends.end) {
             self.missed.note_lost(lost, &Refusal::NotLeader, now_ms);
         }
+        self.forget_source_producers();
     }
 
     /// For a batch that was copied from the leader.
@@ -427,6 +433,7 @@ impl Replica {
     /// As [`Producers::inherit`].
     pub fn inherit_producers(&mut self, older: Producers, below: Offset) {
         self.producers.inherit(older, below);
+        self.forget_source_producers();
     }
 
     /// Forgets producers whose last batch is of `before_ms` or earlier.

@@ -38,6 +38,7 @@ use unclean::UncleanElections;
 mod applied;
 mod config;
 mod contact;
+mod door;
 mod elections;
 mod followers;
 mod forwarding;
@@ -59,6 +60,7 @@ mod voters;
 
 pub use config::Config;
 pub use contact::Contact;
+pub use door::{Door, Visit};
 pub use elections::LogEnds;
 pub use growth::Growth;
 pub use leadership::Leadership;
@@ -105,6 +107,7 @@ struct Inner {
     unclean: UncleanElections,
     validator: std::sync::OnceLock<Validator>,
     barrier: Barrier,
+    door: Door,
     at_cut: replica::AtCut,
 }
 
@@ -141,6 +144,7 @@ impl Handle {
             unclean: UncleanElections::default(),
             validator: std::sync::OnceLock::new(),
             barrier: Barrier::default(),
+            door: Door::default(),
             at_cut: replica::AtCut::default(),
         }))
     }
@@ -203,6 +207,7 @@ impl Handle {
         let handle = Self(Arc::new(Inner {
             validator: std::sync::OnceLock::new(),
             barrier: groups.barrier().clone(),
+            door: Door::default(),
             at_cut,
             this: mesh.this_broker(),
             image,
@@ -451,6 +456,11 @@ impl Handle {
     /// The barrier that all logs of this broker pass.
     pub fn barrier(&self) -> &Barrier {
         &self.0.barrier
+    }
+
+    /// The door that all clients of this broker pass.
+    pub fn door(&self) -> &Door {
+        &self.0.door
     }
 
     pub fn this_broker(&self) -> BrokerId {

@@ -13,7 +13,9 @@ impl ProducerIds {
     /// An id that was never handed out; `None` while the cluster gives no block.
     pub async fn next(&self, metadata: &Handle) -> Option<i64> {
         let mut left = self.0.lock().await;
-        if left.is_empty() {
+        // The source of a link may have handed out the ids of an older block too.
+        let own_from = metadata.image().links.own_producers_from;
+        if left.is_empty() || own_from.is_some_and(|first| left.start < first) {
             let broker = metadata.this_broker();
             let reply = metadata
                 .submit(Command::AllocateProducerIds { broker })

@@ -46,6 +46,17 @@ impl ImageRebuild {
         silently(|| self.rebuild.take(&mut self.replica, chunk, is_of_base))
     }
 
+    /// See [`Rebuild::aim`].
+    pub fn aim(&mut self, end: End) {
+        self.rebuild.aim(end);
+    }
+
+    /// As [`Self::finish`], for a rebuild that goes on.
+    pub fn image(&mut self) -> io::Result<Image> {
+        self.rebuild.finish(&mut self.replica)?;
+        Ok(self.replica.image.clone())
+    }
+
     pub fn finish(mut self) -> io::Result<Image> {
         self.rebuild.finish(&mut self.replica)?;
         Ok(self.replica.image)

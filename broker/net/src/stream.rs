@@ -5,6 +5,7 @@
 
 mod buffered;
 mod low_water;
+mod pair;
 
 use std::future::poll_fn;
 use std::io::{self, IoSlice, Read as _};

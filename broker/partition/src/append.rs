@@ -159,11 +159,23 @@ pub enum AppendError {
     /// replicas, and would not learn that another one leads.
     #[error("this broker is cut off from the others, and may not lead the partition any more")]
     CutOff,
+    /// Nothing was written. With `is_ending` the topic is being promoted, and the client retries.
+    #[error("{}", mirror_refusal(*.is_ending))]
+    Mirror { is_ending: bool },
     /// The disk refused. Nothing was acknowledged.
     #[error("{0}")]
     Storage(String),
     #[error("the broker stops")]
     Stopping,
+}
+
+fn mirror_refusal(is_ending: bool) -> &'static str {
+    match is_ending {
+        true => "the topic is a mirror that is being promoted; try again",
+        false => {
+            "the topic is a mirror, and only its link writes to it; write to the source, or promote the topic"
+        }
+    }
 }
 
 /// Bytes of a compressed payload that is inflated on the thread it came in on.
@@ -480,6 +492,7 @@ impl AppendError {
             Refusal::CoordinatorFenced { given, current } => {
                 Self::CoordinatorFenced { given, current }
             }
+            Refusal::Mirror { is_ending } => Self::Mirror { is_ending },
             Refusal::Storage(why) => Self::Storage(why),
         }
     }

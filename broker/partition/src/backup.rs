@@ -4,6 +4,7 @@
 //! cut costs a driver nothing for an idle partition.
 
 mod excerpt;
+mod followed;
 mod restoration;
 
 use std::sync::Arc;
@@ -15,6 +16,7 @@ use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
 pub use self::excerpt::Excerpt;
+pub use self::followed::Followed;
 pub use self::restoration::Restoration;
 use crate::driver::{Job, Mailbox};
 use crate::handle::Shared;

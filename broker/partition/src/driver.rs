@@ -15,6 +15,7 @@ mod joining;
 mod keeping;
 mod lost;
 mod mailbox;
+mod mirroring;
 mod news;
 mod offline;
 mod open;
@@ -38,6 +39,7 @@ use model::{BrokerId, TopicPartition};
 
 pub(super) use lost::watch as watch_peers;
 pub(super) use mailbox::{Job, Mailbox};
+pub(super) use mirroring::MirrorJob;
 pub(super) use stuck::Watchdog;
 pub(super) use tiering::Deletion;
 
@@ -253,7 +255,13 @@ impl Driver {
                 let _unheard = answer.send(hosted.delete_records(before));
             }),
             Job::ReleaseRetention { partition, below } => {
-                self.with(partition, |hosted| hosted.sweep(now_ms, Some(below)));
+                self.with(partition, |hosted| {
+                    hosted.retention_released = below;
+                    hosted.sweep(now_ms, Some(below));
+                });
+            }
+            Job::Mirror { partition, job } => {
+                self.with(partition, |hosted| hosted.mirror(job, now_ms));
             }
             Job::WriteAdmitted { partition, answer } => self.with(partition, |hosted| {
                 hosted.write(now_ms);

@@ -49,6 +49,10 @@ pub enum DeleteError {
         /// Of what consumers can read.
         end: Offset,
     },
+    #[error(
+        "the topic is a mirror, which follows the start of its source; delete the records there, or promote the topic"
+    )]
+    Mirror,
     #[error("{0}")]
     Storage(String),
     #[error("the broker stops")]

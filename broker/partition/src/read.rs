@@ -34,6 +34,8 @@ pub enum Limit {
     HighWatermark,
     /// As [`Self::HighWatermark`], and below every transaction that is not decided.
     LastStable,
+    /// All that is committed, with the delayed records as they are stored. Only links read so.
+    Stored,
     LogEnd,
 }
 
@@ -212,7 +214,7 @@ fn committed_range(
 
 /// Whether no batch of this read has to be replaced by a marker.
 pub(super) fn is_shown_as_stored(now: &Snapshot, read: &Read) -> bool {
-    read.offset >= now.hidden_upto
+    read.offset >= now.hidden_upto || read.limit == Limit::Stored
 }
 
 /// What was read, with nothing in it of what waits for its time.
@@ -262,7 +264,7 @@ pub(super) fn empty(now: &Snapshot, read: &Read, log_start: Offset) -> ReadData 
         // As far as a reader of this kind can come.
         high_watermark: match read.limit {
             Limit::HighWatermark | Limit::LastStable => now.readable_end,
-            Limit::LogEnd => now.high_watermark,
+            Limit::Stored | Limit::LogEnd => now.high_watermark,
         },
         last_stable_offset: now.last_stable_offset,
         log_start,
@@ -275,6 +277,7 @@ pub(super) fn limit(now: &Snapshot, read: &Read, end: Offset) -> Offset {
     match read.limit {
         Limit::HighWatermark => now.readable_end,
         Limit::LastStable => now.last_stable_offset,
+        Limit::Stored => now.high_watermark,
         Limit::LogEnd => end,
     }
 }

@@ -26,7 +26,7 @@ use super::{
     driver::{Job, Mailbox},
     early::{Early, Refused},
     peers::Throttles,
-    settings::Settings,
+    settings::{MirrorPhase, Settings},
     tier::Remote,
     tuning::Tuning,
 };
@@ -169,7 +169,8 @@ impl Follower {
 
     /// Tells the drivers what differs between this image and the last.
     pub(super) fn follow(&mut self, image: &Image) {
-        let toggled = self.update_guarded(image);
+        let mut toggled = self.update_guarded(image);
+        toggled.extend(self.mirrors_in_new_phase(image));
         self.tiers(image);
         for (_, change) in Changes::between(&self.told, image).topics() {
             self.topic(image, change);
@@ -178,6 +179,16 @@ impl Follower {
         self.throttles.adopt(image, self.this);
         self.throttles.limit_moves(self.move_rate(image));
         self.told = image.clone();
+    }
+
+    fn mirrors_in_new_phase(&self, image: &Image) -> Vec<Arc<str>> {
+        let changed = Change::both(&self.told.links.mirrors, &image.links.mirrors).entries();
+        let moved = changed.filter(|(_, change)| {
+            let epochs = change.map(|mirror| mirror.phase_epoch);
+            epochs.before != epochs.after
+        });
+        let topics = moved.filter_map(|(id, _)| image.topics.get(id));
+        topics.map(|topic| topic.name.clone()).collect()
     }
 
     /// Tells the replicas whose start or manifest in the store has changed.
@@ -339,6 +350,11 @@ impl Follower {
         };
         let mut settings = Settings::new(resolved, topic.due_up_to_ms);
         settings.is_retention_guarded = self.guarded.contains(&topic.name);
+        settings.mirror = image.links.mirrors.get(&topic.id).map(|of| MirrorPhase {
+            phase: of.phase.clone(),
+            epoch: of.phase_epoch,
+            own_producers_from: image.links.own_producers_from,
+        });
         settings
     }
 

@@ -4,7 +4,9 @@ use api::config::topic;
 use commitlog::{Policy, Resources, Retention};
 use machine::delivery::Delay;
 use machine::metadata::image::Partition;
+use machine::metadata::link::Phase;
 use machine::replica::Rules;
+use machine::replica::mirror::Mirroring;
 use model::{BrokerId, TopicPartition};
 
 use super::Config;
@@ -21,6 +23,15 @@ pub(super) struct Settings {
     in_sync_max: usize,
     /// See [`crate::Handle::retention_due`].
     pub(super) is_retention_guarded: bool,
+    pub(super) mirror: Option<MirrorPhase>,
+}
+
+/// The parts of the metadata that the replicas of a mirror obey.
+#[derive(Clone, Debug, PartialEq)]
+pub(super) struct MirrorPhase {
+    pub(super) phase: Phase,
+    pub(super) epoch: u32,
+    pub(super) own_producers_from: Option<i64>,
 }
 
 /// Which rate holds for the copying to a replica that is not in sync.
@@ -43,7 +54,19 @@ impl Settings {
             adding: Vec::new(),
             in_sync_max: usize::MAX,
             is_retention_guarded: false,
+            mirror: None,
         }
+    }
+
+    pub(super) fn mirroring(&self, partition: i32) -> Option<Mirroring> {
+        let of = self.mirror.as_ref()?;
+        Mirroring::of(&of.phase, of.epoch, partition, of.own_producers_from)
+    }
+
+    /// Until its promotion a mirror follows the start of its source instead.
+    fn applies_retention(&self) -> bool {
+        let is_promoted = |of: &MirrorPhase| matches!(of.phase, Phase::Promoted { .. });
+        self.topic.delete && self.mirror.as_ref().is_none_or(is_promoted)
     }
 
     /// The settings of a partition that the controller is moving.
@@ -151,9 +174,9 @@ impl Settings {
             // Kept for as long as consumers of a topic without a delay could read it.
             retention_ms: t
                 .retention_ms
-                .filter(|_| t.delete)
+                .filter(|_| self.applies_retention())
                 .map(|ms| ms.saturating_add(t.delivery_delay_ms)),
-            retention_bytes: t.retention_bytes.filter(|_| t.delete),
+            retention_bytes: t.retention_bytes.filter(|_| self.applies_retention()),
             compaction: t.compact.then_some(Policy {
                 dirty_ratio_min: t.min_cleanable_dirty_ratio,
                 lag_min_ms: t.min_compaction_lag_ms,

@@ -89,6 +89,10 @@ impl Service {
             28 => Self::Backup,
             29 => Self::Restore,
             32 => Self::Locate,
+            33 => Self::Keys,
+            34 => Self::Mirror,
+            35 => Self::Shovel,
+            37 => Self::RabbitLink,
             _ => return None,
         })
     }

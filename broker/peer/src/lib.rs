@@ -136,6 +136,14 @@ pub enum Service {
     Restore = 29,
     /// The mesh's own: at which IP address a broker is connected to a peer.
     Locate = 32,
+    /// The keys that open the credentials of links and shovels.
+    Keys = 33,
+    /// The progress of mirrors, and the actions on Kafka links.
+    Mirror = 34,
+    /// The state of shovels and of federation, and the queues whose consumers wait.
+    Shovel = 35,
+    /// The progress of RabbitMQ links, and the actions on them.
+    RabbitLink = 37,
 }
 
 /// Why a peer did not answer. The request may have had its effect on `Timeout` and `Unreachable`.

@@ -71,6 +71,41 @@ impl Queues {
         Ok(shown.collect())
     }
 
+    /// The encoded properties of a stream's messages at the `count` offsets before `before`, or before its end. The
+    /// number is the first of those offsets. `None` at the stream's start. It reads only the first partition.
+    ///
+    /// # Errors
+    /// The queue is no stream, or is deleted.
+    pub async fn stream_properties(
+        &self,
+        queue: &Queue,
+        before: Option<i64>,
+        count: u32,
+    ) -> Result<Option<(i64, Vec<bytes::Bytes>)>, Error> {
+        let gone = |Gone| Error::NotFound(queue.name.clone());
+        let (QueueKind::Stream { topic, .. }, Some(streams)) = (queue.kind, self.links.streams())
+        else {
+            return Err(gone(Gone));
+        };
+        let (leaders, partition) = (streams.leaders(), 0);
+        let place = TopicPartition { topic, partition };
+        let ends = leaders.ends(place).await.map_err(gone)?;
+        let end = before.unwrap_or(ends.end.0);
+        let first = (end - i64::from(count)).max(ends.start.0);
+        let (mut from, mut properties) = (model::Offset(first), Vec::new());
+        while from.0 < end {
+            let run = leaders.read(place, from, page::BYTES_MAX).await;
+            let run = run.map_err(gone)?;
+            if run.is_at_end() {
+                break;
+            }
+            from = run.next_offset();
+            let records = run.take_while(|record| record.offset.0 < end);
+            properties.extend(records.map(|record| stream::published(record).properties));
+        }
+        Ok((first < end).then_some((first, properties)))
+    }
+
     /// Up to `count` retained messages from `start` on; fewer where they are large. Waits until their topic has a
     /// leader.
     ///

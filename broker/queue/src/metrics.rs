@@ -119,6 +119,7 @@ struct Known {
     traffic: Traffic,
     oldest: Oldest,
     has_parked: bool,
+    has_waiting_consumer: bool,
     single_active: Option<ConsumerKey>,
 }
 
@@ -221,13 +222,31 @@ impl Metrics {
         Some(known.get_mut(&labels)?.figures(&labels, wall_ms()))
     }
 
-    pub(crate) fn observe(&self, labels: &Labels, stats: &Stats, oldest: Oldest, counts: &Counts) {
+    /// Whether this broker hosts the queue, and one of its consumers has room for a message.
+    pub fn has_waiting_consumer(&self, vhost: &Arc<str>, queue: &Arc<str>) -> bool {
+        let labels = Labels {
+            vhost: Name(Arc::clone(vhost)),
+            queue: Name(Arc::clone(queue)),
+        };
+        let known = self.known.lock();
+        known.get(&labels).is_some_and(|of| of.has_waiting_consumer)
+    }
+
+    pub(crate) fn observe(
+        &self,
+        labels: &Labels,
+        stats: &Stats,
+        oldest: Oldest,
+        counts: &Counts,
+        has_waiting_consumer: bool,
+    ) {
         let mut known = self.known.lock();
         let has_parked = stats.parked_keys > 0;
         if let Some(known) = known.get_mut(labels) {
             known.traffic.observe(wall_ms(), stats, counts);
             known.oldest = oldest;
             known.has_parked |= has_parked;
+            known.has_waiting_consumer = has_waiting_consumer;
             return;
         }
         let new = Known {
@@ -235,6 +254,7 @@ impl Metrics {
             traffic: Traffic::new(wall_ms(), stats, counts),
             oldest,
             has_parked,
+            has_waiting_consumer,
             single_active: None,
         };
         known.insert(labels.clone(), Box::new(new));

@@ -185,7 +185,8 @@ impl Hosted {
         let mut stats = host::stats(&self.machine, now_ms);
         stats.held_letters = self.held_letters();
         let oldest = super::skew::oldest(&self.machine, now_ms);
-        metrics.observe(&self.labels, &stats, oldest, &self.counts);
+        let is_awaited = self.machine.has_waiting_consumer();
+        metrics.observe(&self.labels, &stats, oldest, &self.counts, is_awaited);
         metrics.observe_consumers(&self.labels, &self.machine);
     }
 }

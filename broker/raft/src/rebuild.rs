@@ -43,6 +43,11 @@ impl Rebuild {
         }
     }
 
+    /// Moves the target to a later end of the same log.
+    pub fn aim(&mut self, target: End) {
+        self.target = target;
+    }
+
     /// Takes the next chunk. Those of a base come first. Entries that the machine already has are skipped.
     pub fn take(
         &mut self,

@@ -391,7 +391,8 @@ impl Local {
         self.holding.settle(self.settled());
         let mut left = GO_BYTES_MAX;
         for _ in 0..BATCHES_MAX {
-            if !self.machine.is_leading() || self.fault.is_some() {
+            // The source of a mirror hands the records over, and the link copies that.
+            if !self.machine.is_leading() || self.fault.is_some() || self.machine.is_mirror() {
                 self.holding.ahead = Ahead::default();
                 return effects;
             }

@@ -22,6 +22,7 @@ mod delivering;
 mod fault;
 mod holding;
 mod local;
+mod mirroring;
 mod open;
 mod producers;
 mod proposal;

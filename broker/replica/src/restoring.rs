@@ -46,6 +46,39 @@ impl Restoring {
         start: Offset,
     ) -> Result<Self, Error> {
         watermarks.forget(partition);
+        let mut log = Self::open(partition, directory, log, watermarks)?;
+        if start > Offset(0) {
+            log.local.log.reset_to(start)?;
+            log.local.machine.copied(log.local.ends(), start);
+        }
+        Ok(Self { start, ..log })
+    }
+
+    /// Opens a log that an earlier restore has written, to continue it.
+    ///
+    /// # Errors
+    /// The log is damaged, or the disk refuses.
+    pub fn resume(
+        partition: TopicPartition,
+        directory: PathBuf,
+        log: Config,
+        watermarks: Arc<Watermarks>,
+    ) -> Result<Self, Error> {
+        watermarks.note(partition, ALL_COMMITTED);
+        let opened = Self::open(partition, directory, log, watermarks.clone());
+        match &opened {
+            Ok(log) => watermarks.note(partition, log.end_offset()),
+            Err(_) => watermarks.forget(partition),
+        }
+        opened
+    }
+
+    fn open(
+        partition: TopicPartition,
+        directory: PathBuf,
+        log: Config,
+        watermarks: Arc<Watermarks>,
+    ) -> Result<Self, Error> {
         // The replica never gets a role, so it uses neither its rules nor its timing.
         let opening = Opening {
             this: BrokerId(-1),
@@ -67,14 +100,10 @@ impl Restoring {
             damaged: false,
             wall_ms: 0,
         };
-        let mut local = opening.open()?;
-        if start > Offset(0) {
-            local.log.reset_to(start)?;
-            local.machine.copied(local.ends(), start);
-        }
+        let local = opening.open()?;
         Ok(Self {
+            start: local.log.start_offset(),
             local,
-            start,
             keeps_producers: true,
         })
     }
@@ -99,6 +128,33 @@ impl Restoring {
             local.log.sync()?;
         }
         Ok(())
+    }
+
+    /// # Errors
+    /// The disk refuses.
+    pub fn sync(&mut self) -> Result<(), Error> {
+        self.local.uncounted_bytes += self.local.log.unsynced_bytes().max(1);
+        self.local.log.sync()
+    }
+
+    /// Deletes the records below `start`. Their producers are written down first.
+    ///
+    /// # Errors
+    /// The disk refuses.
+    pub fn trim(&mut self, start: Offset) -> Result<(), Error> {
+        if start <= self.start {
+            return Ok(());
+        }
+        self.sync()?;
+        self.local.store_producers();
+        self.start = start;
+        self.append(Vec::new())?;
+        self.local.log.remove_retired(i64::MAX)
+    }
+
+    /// As [`Local::sweep`], without retention.
+    pub fn tend(&mut self, wall_ms: i64, producers_since_ms: i64) {
+        (self.local).sweep_below(Offset(0), wall_ms, wall_ms, producers_since_ms);
     }
 
     /// Takes over the producers of the tiered records below the log's start. `older` is from the slab that ends there or later.

@@ -203,6 +203,10 @@ impl World {
                 self.remove_replica(n, partition);
                 None
             }
+            Job::Mirror { partition } => {
+                self.copy_source(n, partition, now_ms);
+                Some(partition)
+            }
             Job::Compact { partition } => {
                 self.compact(n, partition, now_ms);
                 None
@@ -341,6 +345,7 @@ impl World {
         {
             return;
         }
+        self.obey_mirror(n, partition);
         let rules = self.rules();
         let hosted = self.nodes[n].hosted.get_mut(&partition).unwrap();
         if self.mutation != Some(Mutation::LeadBeforeTier) {

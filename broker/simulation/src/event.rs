@@ -69,6 +69,10 @@ pub(crate) enum Job {
     Remove {
         partition: TopicPartition,
     },
+    /// The next step of a mirror.
+    Mirror {
+        partition: TopicPartition,
+    },
     /// The next step of a compaction.
     Compact {
         partition: TopicPartition,
@@ -170,6 +174,7 @@ pub(crate) enum Event {
     Consumer(usize),
     Transactor(usize),
     // The administrator, and the timer of the cleaners.
+    Mirror,
     Reassign,
     Compact,
     MaintainTier,

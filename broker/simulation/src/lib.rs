@@ -28,6 +28,7 @@ mod event;
 mod fault;
 mod fetcher;
 mod ledger;
+mod mirroring;
 mod mutation;
 mod node;
 mod plan;
@@ -59,4 +60,9 @@ pub struct Outcome {
 /// Runs one seed. `trace` prints what happens.
 pub fn run(seed: u64, mutation: Option<Mutation>, trace: bool) -> Outcome {
     world::World::new(Plan::draw(seed), mutation, trace).run()
+}
+
+/// Runs one seed whose topic begins as a mirror.
+pub fn run_mirror(seed: u64, trace: bool) -> Outcome {
+    world::World::new(Plan::draw_mirror(seed), None, trace).run()
 }

@@ -44,6 +44,8 @@ pub(crate) struct Plan {
     pub(crate) compacts: bool,
     /// The topic is tiered. That needs level 10 and no compaction.
     pub(crate) tiers: bool,
+    /// The topic is a mirror until it is promoted. That needs level 10.
+    pub(crate) mirrors: bool,
 }
 
 impl Plan {
@@ -78,7 +80,20 @@ impl Plan {
             reassigns: nodes > 3 && seed % 7 < 4,
             compacts: seed % 5 < 2,
             tiers: seed % 2 == 1 && seed % 5 > 2,
+            mirrors: false,
             dice,
+        }
+    }
+
+    pub(crate) fn draw_mirror(seed: u64) -> Self {
+        Self {
+            mirrors: true,
+            compares_logs: true,
+            transactions: None,
+            reassigns: false,
+            compacts: false,
+            tiers: false,
+            ..Self::draw(seed)
         }
     }
 }

@@ -22,6 +22,7 @@ use crate::{
     event::{Agenda, Asked, Call, Connection, Event, NodeId},
     fault::Loss,
     ledger::Ledger,
+    mirroring::Link,
     node::{Node, Place},
     quorum::Quorum,
     tiering::Store,
@@ -47,6 +48,7 @@ pub(crate) struct World {
     pub(crate) client_busy_until: Vec<u64>,
     pub(crate) broken_connections: BTreeSet<Connection>,
     pub(crate) ledger: Ledger,
+    pub(crate) link: Link,
     pub(crate) store: Store,
     pub(crate) faults: BTreeMap<&'static str, u64>,
     /// Links that carry nothing, from the first to the second.
@@ -99,6 +101,7 @@ impl World {
             client_busy_until: Vec::new(),
             broken_connections: BTreeSet::new(),
             ledger: Ledger::default(),
+            link: Link::default(),
             store: Store::default(),
             faults: BTreeMap::new(),
             cut: Vec::new(),
@@ -148,12 +151,15 @@ impl World {
             all.iter().cycle().skip(first).take(3).copied().collect()
         });
         let assignment = Assignment::Manual(assignment.collect());
-        let created = self.command(Command::CreateTopic {
-            name: "simulated".into(),
-            id: self.topic,
-            assignment,
-            configs: self.topic_configs(),
-        });
+        let created = match self.plan.mirrors {
+            true => self.create_mirror(self.topic, assignment),
+            false => self.command(Command::CreateTopic {
+                name: "simulated".into(),
+                id: self.topic,
+                assignment,
+                configs: self.topic_configs(),
+            }),
+        };
         assert!(matches!(created, Reply::TopicCreated { .. }), "{created:?}");
         for partition in self.used_partitions() {
             self.producers
@@ -227,6 +233,7 @@ impl World {
             }
             if self.ledger.violation().is_none() {
                 self.compare();
+                self.compare_with_source();
                 self.compare_transactions();
             }
             // The transactors would miss the records that an unclean election loses.
@@ -246,7 +253,7 @@ impl World {
 
     pub(crate) fn heal(&mut self) {
         let deadline = self.now_us + HEAL_MAX_MS * 1000;
-        while self.ledger.violation().is_none() && !self.is_whole() {
+        while self.ledger.violation().is_none() && (self.has_mirror() || !self.is_whole()) {
             if self.now_us >= deadline {
                 let image = format!("{:?}", self.quorum.image().topics);
                 let how = format!("[I15] not whole again after {HEAL_MAX_MS} ms: {image}");
@@ -322,6 +329,7 @@ impl World {
             Event::Producer(index) => self.produce(index),
             Event::Consumer(index) if index < self.consumers.len() => self.consume(index),
             Event::Transactor(number) => self.transact(number),
+            Event::Mirror => self.run_link(),
             Event::Reassign => self.reassign(),
             Event::Compact => self.schedule_compaction(),
             Event::MaintainTier => self.schedule_tier_maintenance(),

@@ -7,10 +7,12 @@ use std::{
     sync::atomic::{AtomicU64, Ordering},
 };
 
-use simulation::{Mutation, Outcome, run};
+use simulation::{Mutation, Outcome, run, run_mirror};
 
 /// Run by default. `e2e/test all` runs more on an optimised build.
 const SEEDS: u64 = 250;
+/// One in so many seeds is run again with a mirror.
+const SEEDS_PER_MIRROR: u64 = 8;
 /// Within so many seeds each planted mistake has to show itself.
 const SEEDS_TO_FIND: u64 = 400;
 
@@ -106,6 +108,23 @@ fn no_seed_breaks_a_promise() {
         acknowledged > count * 10,
         "the clusters hardly ever worked: {acknowledged} records in {count} seeds"
     );
+}
+
+#[test]
+fn no_mirror_differs_from_its_source() {
+    let first = number("SEED");
+    let count = number("SEEDS").unwrap_or(SEEDS) / SEEDS_PER_MIRROR;
+    let seeds = first.map_or(0..count, |seed| seed..seed + 1);
+    let mut events = BTreeMap::new();
+    for seed in seeds {
+        let outcome = run_mirror(seed, std::env::var("TRACE").is_ok());
+        assert_eq!(outcome.violation, None, "seed {seed}");
+        events.extend(outcome.faults);
+    }
+    for event in ["promotion", "fail-over", "write after promotion"] {
+        let is_few = first.is_some() || count < SEEDS / SEEDS_PER_MIRROR;
+        assert!(is_few || events.contains_key(event), "no seed had: {event}");
+    }
 }
 
 #[test]

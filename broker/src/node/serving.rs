@@ -27,7 +27,7 @@ use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 
 use super::bootstrap::{Bootstrap, Gate};
-use super::{Sockets, reconfigure};
+use super::{Sockets, links, reconfigure};
 use crate::Config;
 
 /// How long connections may take to end what they are at.
@@ -132,7 +132,7 @@ impl Serving {
             metadata: metadata.clone(),
             roster: partitions.roster(),
             mesh: mesh.clone(),
-            leaders,
+            leaders: leaders.clone(),
             groups: coordinators.clone(),
             shares: shares.clone(),
             queues: queues.clone(),
@@ -144,6 +144,9 @@ impl Serving {
         let dead_letters = broker_dead_letters::DeadLetters::start(dead_letters, &telemetry);
 
         let mut fronts = JoinSet::new();
+        let own = (&*config, data_dir.path());
+        let (outbound, sharing_keys) = links::outbound(own, &metadata, &mesh, &telemetry, &stop);
+        fronts.spawn(sharing_keys);
         let (opened, started) = watch::channel(config.container.is_none());
         let gate = Gate {
             is_open: started.clone(),
@@ -169,6 +172,7 @@ impl Serving {
         let (backups, backing_up) =
             broker_backup::Backups::start(backups, &telemetry, stop.clone());
         fronts.spawn(backing_up);
+        fronts.spawn(restores.run_handovers(backups.clone(), partitions.roster(), stop.clone()));
         if let Some(store) = backups.store() {
             let stores = (store.clone(), partitions.roster().remote().stores().clone());
             fronts.spawn(restores.run_jobs(stores, queues.clone(), stop.clone()));
@@ -185,6 +189,23 @@ impl Serving {
             stop: stop.clone(),
         });
         kafka.register(&telemetry);
+        let limits = broker_contract::registration::Limits::of(|key, default| {
+            config.setting_or(key, default)
+        });
+        let mirrors = broker_mirror::Parts {
+            config: Arc::clone(&base),
+            metadata: metadata.clone(),
+            mesh: mesh.clone(),
+            roster: partitions.roster(),
+            leaders,
+            coordinators: coordinators.clone(),
+            outbound: outbound.clone(),
+            schema_limits: limits,
+            has_authorizer: security.has_authorizer(),
+        };
+        let (mirrors, mirroring) = broker_mirror::Mirrors::start(mirrors, stop.clone());
+        kafka.serve_mirrors(mirrors.writes());
+        fronts.spawn(mirroring);
         for listener in sockets.take(Listener::Kafka, &listeners) {
             fronts.spawn(gate.before(kafka::serve(listener, Arc::clone(&kafka))));
         }
@@ -232,6 +253,8 @@ impl Serving {
             Arc::clone(&amqp),
             stop.clone(),
         )));
+        let (shovels, shovelling) = links::shovels(&amqp, &outbound, &mesh, &figures, &stop);
+        fronts.spawn(shovelling);
         let survey = management::Survey::start(management::Parts {
             mesh: mesh.clone(),
             queues: queues.clone(),
@@ -240,16 +263,15 @@ impl Serving {
             dir: data_dir.path().to_owned(),
             began: Instant::now(),
         });
-        let management = management::Api::new(amqp, survey);
+        let management = management::Api::new(amqp, survey).with_shovels(shovels.clone());
+        let (rabbit_links, linking) = links::rabbit(&shovels, &queues, &management, &stop);
+        fronts.spawn(linking);
         if let Some(file) = config.setting("millrace.definitions.file") {
             let (api, file) = (management.clone(), PathBuf::from(file));
             tokio::spawn(async move {
                 management::definition::load(api, &file).await;
             });
         }
-        let limits = broker_contract::registration::Limits::of(|key, default| {
-            config.setting_or(key, default)
-        });
         let registry =
             broker_registry::Api::new(metadata.clone(), security.clone(), limits, queues.clone());
         let console = broker_console::router(broker_console::Parts {
@@ -297,6 +319,7 @@ impl Serving {
                 transactions: kafka.transactions(),
                 connections: Arc::new(move || kafka.clients()),
             },
+            links: links::for_admin(outbound, mirrors, rabbit_links),
             rebalancer,
             security,
             survey: figures_survey,

@@ -49,6 +49,7 @@ data:
   resource.customizations.health.millrace.dev_Exchange: *health
   resource.customizations.health.millrace.dev_Queue: *health
   resource.customizations.health.millrace.dev_Restore: *health
+  resource.customizations.health.millrace.dev_Link: *health
   resource.customizations.health.millrace.dev_Schema: *health
   resource.customizations.health.millrace.dev_Topic: *health
   resource.customizations.health.millrace.dev_User: *health

@@ -21,3 +21,4 @@ spec:
     - { apiVersion: millrace.dev/v1, kind: EventContract, inProgress: *deleting, failed: *stalled, current: *ready }
     - { apiVersion: millrace.dev/v1, kind: Backup, inProgress: *deleting, failed: *stalled, current: *ready }
     - { apiVersion: millrace.dev/v1, kind: Restore, inProgress: *deleting, failed: *stalled, current: *ready }
+    - { apiVersion: millrace.dev/v1, kind: Link, inProgress: *deleting, failed: *stalled, current: *ready }

@@ -48,12 +48,13 @@ groups:
             No operator of this release has won its Lease for five minutes. Nothing is declared, corrected or rolled. Check the Lease, and
             the operators' access to the API server.
       # MillraceClusterNotReady covers clusters. Replicas may take hours to move, and MillraceRebalanceStuck covers that.
+      # The first copy of a link may take hours too.
       - alert: MillraceResourceNotReady
         expr: |
           last_over_time((max by (kind, namespace, name) (millrace_resource_ready{kind!="BrokerCluster"}))[2m:15s]) == 0
           unless on (kind, namespace, name) last_over_time(millrace_resource_condition_seconds{condition=~"Paused|Stopped"}[3m])
           unless on (kind, namespace, name)
-            last_over_time(millrace_resource_condition_seconds{condition="Reconciling",reason=~"ChangingReplicationFactor|Placing"}[3m])
+            last_over_time(millrace_resource_condition_seconds{condition="Reconciling",reason=~"ChangingReplicationFactor|Placing|Copying"}[3m])
         for: 15m
         labels: { severity: warning }
         annotations:

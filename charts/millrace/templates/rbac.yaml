@@ -23,7 +23,7 @@ metadata:
 rules:
   # Reads the resources.
   - apiGroups: [millrace.dev]
-    resources: [brokerclusters, topics, queues, exchanges, consumergroups, users, schemas, eventcontracts, backups, restores]
+    resources: [brokerclusters, topics, queues, exchanges, consumergroups, users, schemas, eventcontracts, backups, restores, links]
     verbs: [list, watch]
   # Reads a cluster's status afresh: it records the operations under way.
   - apiGroups: [millrace.dev]
@@ -31,7 +31,7 @@ rules:
     verbs: [get]
   # Looks at what lives in the brokers before it acts there, and sets its finalizer.
   - apiGroups: [millrace.dev]
-    resources: [topics, queues, exchanges, consumergroups, users, schemas, eventcontracts, backups, restores]
+    resources: [topics, queues, exchanges, consumergroups, users, schemas, eventcontracts, backups, restores, links]
     verbs: [get, patch]
   # Where owner references are guarded: own objects that block the owner's deletion.
   - apiGroups: [millrace.dev]
@@ -39,7 +39,7 @@ rules:
     verbs: [update]
   - apiGroups: [millrace.dev]
     resources: [brokerclusters/status, topics/status, queues/status, exchanges/status, consumergroups/status, users/status,
-      schemas/status, eventcontracts/status, backups/status, restores/status]
+      schemas/status, eventcontracts/status, backups/status, restores/status, links/status]
     verbs: [patch]
   # Applies a cluster's objects (apply is patch, and create for what is new), after it has read whose they are.
   # Deletes a StatefulSet, without its pods, to change its claim template.

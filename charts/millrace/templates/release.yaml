@@ -29,7 +29,7 @@ metadata:
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
 rules:
   - apiGroups: [millrace.dev]
-    resources: [topics, queues, exchanges, consumergroups, users, schemas, eventcontracts, backups, restores]
+    resources: [topics, queues, exchanges, consumergroups, users, schemas, eventcontracts, backups, restores, links]
     verbs: [list, patch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1

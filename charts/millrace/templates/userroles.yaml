@@ -8,7 +8,7 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
   - apiGroups: [millrace.dev]
-    resources: [brokerclusters, topics, queues, exchanges, consumergroups, users, schemas, eventcontracts, backups, restores]
+    resources: [brokerclusters, topics, queues, exchanges, consumergroups, users, schemas, eventcontracts, backups, restores, links]
     verbs: [get, list, watch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -20,7 +20,7 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
   - apiGroups: [millrace.dev]
-    resources: [brokerclusters, topics, queues, exchanges, consumergroups, users, schemas, eventcontracts, backups, restores]
+    resources: [brokerclusters, topics, queues, exchanges, consumergroups, users, schemas, eventcontracts, backups, restores, links]
     verbs: [create, update, patch, delete, deletecollection]
   - apiGroups: [millrace.dev]
     resources: [brokerclusters/scale]

@@ -13,6 +13,10 @@ pub const BACKUP_HEALTHY: &str = "BackupHealthy";
 pub const RESTORED: &str = "Restored";
 /// Condition: nothing expires in the restored cluster. Present only when true.
 pub const RESTORE_HELD: &str = "RestoreHeld";
+/// Condition: the cluster follows the backup of another one. Present only with `spec.restore.follow`.
+pub const STANDBY: &str = "Standby";
+/// Condition: the cluster serves no client, and its last point is in the store. Present only during a handover.
+pub const HANDED_OVER: &str = "HandedOver";
 /// Condition: no tiered partition reads objects of an earlier timeline.
 pub const SELF_CONTAINED: &str = "SelfContained";
 /// Condition: tiered records reach the store. Present only while a partition is tiered.
@@ -95,8 +99,14 @@ pub struct Backup {
 
 /// The point from which a new cluster starts.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, KubeSchema)]
-#[x_kube(validation = Rule::new("!has(self.time) || !has(self.backup)")
-    .message("give restore.time or restore.backup, not both"))]
+#[x_kube(
+    validation = Rule::new("!has(self.time) || !has(self.backup)")
+        .message("give restore.time or restore.backup, not both"),
+    validation = Rule::new("!has(self.follow) || !self.follow || !(has(self.time) || has(self.backup))")
+        .message("a standby follows the newest point: remove restore.time and restore.backup"),
+    validation = Rule::new("!has(self.discard) || !self.discard || (has(self.follow) && self.follow)")
+        .message("restore.discard needs restore.follow")
+)]
 #[serde(rename_all = "camelCase")]
 pub struct Restore {
     /// The store that is read.
@@ -115,6 +125,24 @@ pub struct Restore {
         regex(pattern = r"^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$")
     )]
     pub timeline: Option<String>,
+    /// With true, the cluster is a standby: it applies each new point until spec.takeOver is set.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub follow: Option<bool>,
+    /// With true, a cluster that has served becomes a standby without a handover. The data that its own backup lacks are lost.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub discard: Option<bool>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub enum TakeOver {
+    Promote,
+    FailOver,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub enum Order {
+    TakeOver,
+    HandOver,
 }
 
 /// The window of the backup. While the backup is healthy, the times are up to 5 minutes old.
@@ -137,19 +165,26 @@ pub struct BackupStatus {
 #[serde(rename_all = "camelCase")]
 pub struct RestoreStatus {
     /// Preparing and Copying: no client is served. Held: clients are served, and nothing expires.
-    /// Ignored: the volumes had data.
+    /// Following: a standby applies each new point. Ignored: the volumes had data.
     pub phase: RestorePhase,
     /// The part of all replicas that is on the disks.
     pub percent: i32,
     /// The time of the point that is restored.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub point: Option<Time>,
+    /// The age of a standby's point at observedAt, rounded up. After a fail-over it is the age at the order.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lag_seconds: Option<i64>,
+    /// When the brokers of a standby gave point and lagSeconds. The operator asks every 30 seconds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub observed_at: Option<Time>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum RestorePhase {
     Preparing,
     Copying,
+    Following,
     Held,
     Finished,
     Ignored,

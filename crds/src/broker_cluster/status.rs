@@ -6,8 +6,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    BackupStatus, CertificatesStatus, ListenerStatus, PeerTls, RebalanceStatus, RebuildStatus,
-    RecoveryStatus, Relocation, RestoreStatus, Roll, ScaleIn, Stop, Upgrade,
+    BackupStatus, CertificatesStatus, ListenerStatus, Order, PeerTls, RebalanceStatus,
+    RebuildStatus, RecoveryStatus, Relocation, RestoreStatus, Roll, ScaleIn, Stop, Upgrade,
 };
 use crate::quantity::Bytes;
 
@@ -92,6 +92,9 @@ pub struct BrokerClusterStatus {
     pub backup: Option<BackupStatus>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restore: Option<RestoreStatus>,
+    /// The field of the spec that has changed the cluster's role. It acts again only after it was removed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub spent_order: Option<Order>,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]

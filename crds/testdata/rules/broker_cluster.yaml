@@ -140,3 +140,20 @@ cases:
   - { name: restore is corrected, create: { restore: { from: { url: "s3://a" } } }, update: { restore: { backup: friday } } }
   - { name: restore is added, update: { restore: { from: { url: "s3://a" } } }, refused: only for a new cluster }
   - { name: restore of two points, create: { restore: { from: { url: "s3://a" }, time: "2027-01-05T09:30:00Z", backup: friday } }, refused: not both }
+  - { name: a standby takes over, create: { restore: { from: { url: "s3://a" }, follow: true } }, update: { takeOver: Promote } }
+  - { name: a standby of one point, create: { restore: { from: { url: "s3://a" }, follow: true, backup: friday } }, refused: follows the newest point }
+  - { name: takeOver without a standby, create: { restore: { from: { url: "s3://a" } }, takeOver: FailOver }, refused: takeOver is for a standby }
+  - { name: a handover, create: { objectStore: { url: "s3://a" }, backup: {} }, update: { handOver: true } }
+  - name: a cluster that hands over becomes a standby
+    create: { objectStore: { url: "s3://a" }, backup: {}, handOver: true }
+    update: { restore: { from: { url: "s3://b" }, follow: true } }
+  - { name: a cluster that serves becomes a standby, update: { restore: { from: { url: "s3://b" }, follow: true } }, refused: either handOver or restore.discard }
+  - { name: a cluster discards its data, update: { restore: { from: { url: "s3://b" }, follow: true, discard: true } } }
+  - { name: a new standby with an old order, update: { restore: { from: { url: "s3://b" }, follow: true, discard: true }, takeOver: FailOver }, refused: no takeOver }
+  - { name: discard without follow, create: { restore: { from: { url: "s3://b" }, discard: true } }, refused: needs restore.follow }
+  - name: both orders
+    create: { objectStore: { url: "s3://a" }, backup: {}, restore: { from: { url: "s3://b" }, follow: true }, takeOver: Promote, handOver: true }
+    refused: contradict each other
+  - { name: a handover without a backup, update: { handOver: true }, refused: handOver needs backup }
+  - { name: allowed addresses, update: { links: { allow: ["old.example.com:9093", "*.example.com", 10.0.0.0/8, "[fd00::/8]:5671"] } } }
+  - { name: allowed addresses twice, create: { links: {}, config: { millrace.links.allow: a } }, refused: would compete with links.allow }

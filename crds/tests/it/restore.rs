@@ -16,6 +16,7 @@ fn a_restore_can_change_only_until_the_cluster_serves() {
     for (phase, url, is_admitted) in [
         ("Preparing", "s3://b", true),
         ("Copying", "s3://b", true),
+        ("Following", "s3://b", false),
         ("Held", "s3://a", true),
         ("Held", "s3://b", false),
         ("Ignored", "s3://b", false),
@@ -23,5 +24,21 @@ fn a_restore_can_change_only_until_the_cluster_serves() {
         let old = admission.admit(cluster("s3://a", phase), None).unwrap();
         let verdict = admission.admit(cluster(url, phase), Some(&old));
         assert_eq!(verdict.is_ok(), is_admitted, "{phase}, {url}: {verdict:?}");
+    }
+}
+
+#[test]
+fn a_standby_keeps_its_restore_until_it_has_taken_over() {
+    let admission = Admission::of("BrokerCluster").unwrap();
+    for (phase, is_admitted) in [("Following", false), ("Held", true)] {
+        let mut cluster = json!({
+            "apiVersion": "millrace.dev/v1alpha1", "kind": "BrokerCluster", "metadata": { "name": "a" },
+            "spec": { "storage": { "size": "1Gi" }, "restore": { "from": { "url": "s3://a" }, "follow": true } },
+            "status": { "restore": { "phase": phase, "percent": 100 } },
+        });
+        let old = admission.admit(cluster.clone(), None).unwrap();
+        cluster["spec"]["restore"].take();
+        let verdict = admission.admit(cluster, Some(&old));
+        assert_eq!(verdict.is_ok(), is_admitted, "{phase}: {verdict:?}");
     }
 }

@@ -282,6 +282,30 @@ rows:
         queries:
           "{{pod}}": max by (pod) (rate(millrace_backup_hold_seconds_total{$scope}[$__rate_interval]))
 
+  - title: Links and standby
+    stats:
+      - title: Stopped in links
+        description: Topics and virtual hosts that a link no longer copies.
+        empty: No link
+        query: sum(max by (link) (millrace_link_stopped{$scope}))
+      - title: Standby lag
+        description: The age of the newest point that this standby has applied.
+        unit: s
+        empty: No standby
+        query: max(millrace_standby_lag_seconds{$scope})
+    graphs:
+      - title: Link lag
+        description: The age of the newest state of each source that is wholly copied.
+        unit: s
+        empty: No link
+        queries:
+          "{{link}}": max by (link) (millrace_link_lag_seconds{$scope})
+      - title: Left to copy
+        description: Records and messages that are only at the source of each link.
+        empty: No link
+        queries:
+          "{{link}}": max by (link) (millrace_link_remaining_records{$scope})
+
   - title: Tiered storage
     stats:
       - title: Tiered bytes

@@ -70,12 +70,32 @@ descriptions:
   DELETE /v1/backups/{name}: Lets the point expire with the window.
   GET /v1/restore: The restore of the whole cluster, with its point, its progress and its problem. A broker answers before it serves clients.
   POST /v1/restore/finish: Ends the hold of a restored cluster, so that retention and TTLs apply again. It changes nothing in any other cluster.
+  POST /v1/standby/promote: >-
+    Orders a standby to start at the final point of its primary. Waits 10 seconds for that point, and then answers 409. The phase stays
+    `following` until the cluster serves. It changes nothing in a cluster that has started.
+  POST /v1/standby/fail-over: Orders a standby to start at the newest point that it can read. It changes nothing in a cluster that has started.
+  GET /v1/handover: The state of this cluster's handover to its standby.
+  POST /v1/handover: Closes the cluster to its clients, and takes the final point. Waits 15 seconds for that point. The phase says whether it is there.
+  DELETE /v1/handover: Cancels a handover, so that the cluster serves its clients again.
   GET /v1/restores: The restores of single topics and queues. The cluster remembers the last 200 that have ended.
   GET /v1/restores/{id}: One such restore, with its progress and the owner that the object had at the point.
   PUT /v1/restores/{id}: >-
     Restores a topic or a queue under a new name, once for each id. `?dry_run=true` only returns the plan. Answers 409 if the new name
     is taken, and 404 if the point lacks the object.
   DELETE /v1/restores/{id}: Cancels a running restore, and removes what it has written.
+  GET /v1/links: The links, each with its status. A deleted link is listed without a source while it has mirrors that are not promoted.
+  GET /v1/links/{name}: One link with its status. No answer contains credentials.
+  PUT /v1/links/{name}: >-
+    Creates or changes a link. Without `credentials` the stored ones stay, and a change of an address is refused. Empty
+    `credentials` remove them.
+  DELETE /v1/links/{name}: Deletes a link and its credentials. It promotes nothing and deletes no data.
+  POST /v1/links/{name}/check: Connects to the source of a spec, and lists all that would not move. It changes nothing, and the link need not exist.
+  POST /v1/links/{name}/pause: Stops the link's copying until it is resumed.
+  POST /v1/links/{name}/resume: Lets a paused link go on.
+  POST /v1/links/{name}/verify: Compares the selected topics or virtual hosts with the source. It changes nothing.
+  POST /v1/links/{name}/promote: Ends the link for the selected topics or virtual hosts if both sides agree. Otherwise the report names the differences.
+  POST /v1/links/{name}/fail-over: Ends the link for the selected topics or virtual hosts without the source, and reports what may be missing.
+  POST /v1/links/{name}/resync: Lets stopped mirrors follow again. It discards their records that the source does not have.
   GET /v1/rebalance: The latest rebalance, the moves that are left, and the cordoned brokers.
   POST /v1/rebalance: Starts a rebalance and returns its plan. The body can ask for a dry run.
   DELETE /v1/rebalance: Cancels the rebalance.

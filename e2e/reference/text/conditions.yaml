@@ -5,7 +5,7 @@
 Every kind:
   other_words: [Altered, BrokerCluster, Corrected, Created, Drifted, PartitionsAdded, Reconcile, Recreated, StatefulSet, "True"]
   introduction: >-
-    Every resource has `Ready`. All but `Backup` and `Restore` also have `Available`, `Degraded` and `Progressing`. These reasons can
+    Every resource has `Ready`. All but `Backup`, `Restore` and `Link` also have `Available`, `Degraded` and `Progressing`. These reasons can
     occur on each kind.
   Ready:
     Reconciling:
@@ -46,6 +46,7 @@ BrokerCluster:
     meaning: The spec is in effect, and every broker is ready. A rebalance does not change it.
     "True":
       BrokersReady: All brokers are ready.
+      Following: The cluster is a [standby](../cluster.md#standby) without a problem. It serves no client.
       UpgradePending: All brokers are ready. They get the operator's image [in their window and turn](../upgrades.md#one-cluster-at-a-time).
       UpdatePaused:
         - Brokers need a restart, and the roll is paused or waits for an approval.
@@ -54,6 +55,9 @@ BrokerCluster:
       Stopped:
         - The cluster is [stopped](../cluster.md#stopping-and-starting), and keeps its volumes.
         - Remove `spec.stopped` to start it.
+      HandedOver:
+        - The cluster has handed over to its standby, and serves no client.
+        - Make it a [standby](../cluster.md#standby). If no standby has taken over, `spec.handOver` with `false` opens it again.
     True or Reconciling:
       Paused:
         - The cluster is paused, and changes of the spec are not applied. A cluster that has no brokers yet is not ready.
@@ -76,6 +80,18 @@ BrokerCluster:
       RestoreBlocked:
         - The restore does not advance. The message has the cause.
         - Correct `spec.restore` or its Secret.
+      NotFollowing: &not-following
+        - The standby has a problem. The message has it.
+        - See the [runbook](../runbooks/standby-lagging.md).
+      AwaitingHandover:
+        - "`spec.takeOver` is `Promote`, and the standby does not have the last point of its primary."
+        - Set `spec.handOver` of the primary to `true`. If the primary is lost, use `FailOver`.
+      TakingOver: The standby starts to serve.
+      HandingOver: The cluster closes to its clients, and takes its last point.
+      Reopening: The handover is cancelled, and the cluster opens again.
+      FailingBack: &failing-back
+        - The cluster has served, and keeps its data until it finds the backup of the cluster that took over from it.
+        - Promote the standby, or correct the cause in the message.
       AwaitingSelfContained:
         - "`spec.restore` was removed, and tiered partitions still read its store. The brokers keep that store meanwhile."
         - See `SelfContained`.
@@ -101,6 +117,12 @@ BrokerCluster:
         - Check its Services and the load balancer.
       Advertising: The certificates and the brokers get new external addresses.
     Stalled:
+      HandoverRefused:
+        - The brokers refuse `spec.handOver`. The message quotes them.
+        - Correct the cause, or remove the field.
+      OrderSpent:
+        - "`spec.takeOver` is left from an earlier takeover, and the cluster is a standby again."
+        - Remove the field.
       StoreInUse:
         - "`spec.objectStore` was removed, or has another `url` or `endpoint`, while partitions are tiered. The brokers keep their store."
         - Undo the change, or see [Leaving a store](../backup.md#leaving-a-store).
@@ -186,6 +208,7 @@ BrokerCluster:
     "False":
       Starting: No broker has been created yet.
       Stopped: "`spec.stopped` is true."
+      Standby: The cluster is a standby.
       NoBrokerReady:
         - No broker is ready.
         - See `Ready`.
@@ -299,6 +322,7 @@ BrokerCluster:
       Restored: The cluster serves the restored data.
     "False":
       Restoring: The brokers lay out the data. The message has the progress.
+      Following: The cluster is a standby.
       RestoreBlocked:
         - The restore does not advance. The message has the cause.
         - Correct `spec.restore` or its Secret.
@@ -310,6 +334,26 @@ BrokerCluster:
         - See `Ready`.
     Unknown:
       NotObserved: No broker tells of a restore.
+  Standby:
+    meaning: Present only with `spec.restore.follow`. See [Standby](../cluster.md#standby).
+    "True":
+      Following: The cluster applies each new point of its primary. `status.restore.lagSeconds` has the lag.
+      NotFollowing: *not-following
+    "False":
+      NotRestored: The cluster has not applied its first point.
+      TookOver: The cluster has taken over, and does not follow.
+      FailingBack: *failing-back
+    Unknown:
+      NotObserved: No broker tells of the standby.
+  HandedOver:
+    meaning: Present only from the start of a handover until the cluster opens again or is a standby.
+    "True":
+      HandedOver: The store has the cluster's last point, so its standby can be promoted.
+    "False":
+      HandingOver: The cluster closes to its clients, and takes its last point.
+      Reopening: The handover is cancelled, and the cluster opens again.
+    Unknown:
+      NotObserved: No broker tells of the handover.
   SelfContained:
     meaning: >-
       Present for a restored cluster, and while tiered partitions read an earlier timeline. It does not change `Ready`. Keep the objects
@@ -387,10 +431,10 @@ BrokerCluster:
       - Set `spec.replicationFactor` of the `Topic`, or run `millrace topic replicas`. The value 1 in a `Topic` ends the warning too.
 
 Every kind but BrokerCluster:
-  other_words: [PartitionsAdded]
+  other_words: [HandedOver, PartitionsAdded]
   introduction: >-
     These resources each declare one object in the brokers. See [Resources](../resources.md) and [Ownership](../ownership.md).
-    The later sections add the reasons of each kind. A `Backup` and a `Restore` share only the reasons of `Ready` about their cluster,
+    The later sections add the reasons of each kind. A `Backup`, a `Restore` and a `Link` share only the reasons of `Ready` about their cluster,
     their tenant, a pause and a deletion.
   Ready:
     meaning: The spec is applied.
@@ -400,6 +444,8 @@ Every kind but BrokerCluster:
       ClusterStopped:
         - The cluster is [stopped](../cluster.md#stopping-and-starting). The operator applies the spec when it starts.
         - Remove `spec.stopped` from the `BrokerCluster`.
+      ClusterIsStandby: The cluster is a [standby](../cluster.md#standby). The operator applies the spec when it has taken over.
+      ClusterHandedOver: The cluster has handed over to its standby, or is doing so.
     Reconciling:
       ClusterNotFound:
         - The `BrokerCluster` does not exist.
@@ -770,3 +816,51 @@ Restore:
         - If the new object is missing, delete the resource and create it again.
   # A static of this kind has the name of the BrokerCluster's constant.
   other_words: [Starting]
+
+Link:
+  introduction: See [Links](../resources.md#links).
+  Ready:
+    "True":
+      Following: The link copies all that it selects. `status.lagSeconds` has the lag.
+      LinkPaused: "`spec.paused` is true."
+      Promoted: Every topic or virtual host is cut over. The resource can be deleted.
+    Reconciling:
+      Copying: The first copy is not complete. `status.percent` has the progress.
+      PartlyCopied:
+        - A part is not being copied, such as a topic whose name is taken here.
+        - See `status.findings`.
+      SourceUnreachable:
+        - The source does not answer, refuses the login, or is not allowed.
+        - See the [runbook](../runbooks/link-unreachable.md).
+      NeedsCredentials: The brokers cannot open the stored credentials, as after a restore. The operator sends the Secret again.
+      NotObserved: The controller does not tell the state of the link.
+      Promoting: A promotion is under way.
+      FailingOver: A fail-over is under way.
+      CutOverRefused:
+        - The last promotion or fail-over has failed. The message has the first cause, and the time of the next attempt.
+        - Correct the causes in `status.cutOver.findings`. After an edit of the spec, the next attempt starts at once.
+    Stalled:
+      CopyingStopped:
+        - A topic or a virtual host has stopped.
+        - See the [runbook](../runbooks/link-stopped.md).
+      NoMatch:
+        - A pattern of `spec.promote` or `spec.failOver` selects nothing. It acts as soon as it does.
+        - Correct or remove the pattern.
+      PromotionPaused:
+        - "`spec.promote` waits, because the link is paused."
+        - Set `spec.paused` to `false`.
+      SecretNotFound:
+        - The Secret does not exist. The brokers keep the earlier spec and credentials.
+        - Create the Secret.
+      InvalidSecret:
+        - The Secret is empty, or has a value that is not text.
+        - Correct the Secret.
+      Refused:
+        - The brokers refuse the spec or a key of the Secret. The message quotes them.
+        - Correct it.
+      OtherNamespace:
+        - The cluster is in another namespace.
+        - Create the resource in the cluster's namespace.
+      TenantNotAllowed:
+        - The cluster lists its own namespace as a tenant.
+        - Create the link with `millrace link create`, as an administrator.

@@ -195,6 +195,7 @@ descriptions:
   transaction.state.log.segment.bytes: "`segment.bytes` with which `__transaction_state` is created."
   transactional.id.expiration.ms: Time after which a transactional id without a transaction is forgotten.
   millrace.lag.interval.ms: Interval between two measurements of consumer lag.
+  millrace.links.allow: The [addresses](../security.md#outgoing-connections) to which links and shovels may connect, as host names, `*.suffix`, IP addresses and networks, each with an optional port. An empty list allows none.
   millrace.log.open.files: Maximum number of segment files that are kept open.
   millrace.log.scrub.bytes.per.second: Maximum read rate of the scrub, over all logs of the broker.
   millrace.log.scrub.interval.ms: Interval in which the scrub verifies the checksums of each closed segment and repairs damage from a replica; 0 turns it off.

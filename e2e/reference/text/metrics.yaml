@@ -35,7 +35,13 @@ descriptions:
   millrace_ledger_refused: Events in the consumer's `.refused` queue.
   millrace_ledger_uncertain: External effects that wait for a decision.
   millrace_ledger_unwritten: Records that the consumer's journal or inbox does not have yet.
+  millrace_link_lag_seconds: The age of the newest observation of the link's source that is wholly copied. It is absent before the first copy is complete, and after the promotion. With `OnDemand` it leaves out a backlog that only waits for consumers. Only the controller reports the metrics of links.
+  millrace_link_paused: 1 while the link is paused.
+  millrace_link_remaining_records: Records or messages that the source had at its last observation, and that are not here yet.
+  millrace_link_stopped: Topics or virtual hosts of the link that have stopped.
+  millrace_link_unreachable: 1 while the link cannot reach its source, or lacks its credentials.
   millrace_logins_failed_total: Logins that were refused.
+  millrace_standby_lag_seconds: The age of the newest point that a standby has applied. Only a standby reports it.
   millrace_backup_collided: 1 while a copy of this cluster writes to its timeline.
   millrace_backup_cuts_total: Times that this broker held its writes for a point.
   millrace_backup_cuts_voided_total: Holds that this broker ended itself, because the controller was late.
@@ -172,6 +178,10 @@ descriptions:
   MillraceBackupCollided: A copy of the cluster writes to the same timeline.
   MillraceBackupGap: A time without points has ended within the last hour.
   MillraceBackupStale: The newest point of the backup is older than 5 minutes and three intervals.
+  MillraceLinkLagging: A link that is not paused is more than 5 minutes behind its source.
+  MillraceLinkStopped: A link has stopped copying a topic or a virtual host.
+  MillraceLinkUnreachable: A link cannot reach its source, or lacks its credentials.
+  MillraceStandbyLagging: The newest point that a standby has applied is more than 5 minutes old.
   MillraceTieringStalled: A tiered partition has waited more than 10 minutes for an upload or a copy.
   MillraceTieredRecordsUnreadable: A reader has reached tiered records that are missing or damaged.
   MillraceObjectStoreUnreachable: A broker's latest request to the object store has failed, and there are new failures.

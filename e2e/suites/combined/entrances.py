@@ -175,6 +175,7 @@ BY_TAG = {
     "console": "drain effect user-edit user-delete permission policy policy-delete definitions backup-new backup-delete restore restore-job restore-finish".split(),
     "management": [
         *("PUT /alarms/memory", "PUT /alarms/disk", "DELETE /auth/attempts/{node}", "POST /definitions", "POST /definitions/{vhost}", "POST /users/bulk-delete"),
+        *("DELETE /shovels/vhost/{vhost}/{name}", "DELETE /shovels/vhost/{vhost}/{name}/restart", "DELETE /federation-links/vhost/{vhost}/{id}/{node}/restart"),
         *("DELETE /topic-permissions/{vhost}/{user}/{exchange}", "POST /vhosts/{vhost}/deletion/protection", "DELETE /vhosts/{vhost}/deletion/protection"),
         *(
             f"{method} {path}"
@@ -193,7 +194,7 @@ WITHOUT_EFFECT = {
     "amqp": """
         x-acquired-count x-consistent-hash x-consumer-disconnected-timeout x-consumer-timeout x-dead-letter-routing-key x-dead-letter-strategy x-death
         x-delay x-delayed-message x-delayed-retry-jitter x-delayed-retry-max x-delayed-retry-min x-delayed-retry-multiplier x-delayed-retry-type
-        x-delayed-type x-delivery-count x-delivery-limit x-expires x-first-death-exchange x-first-death-queue x-first-death-reason x-group-key
+        x-delayed-type x-delivery-count x-delivery-limit x-expires x-federation-upstream x-first-death-exchange x-first-death-queue x-first-death-reason x-group-key
         x-initial-cluster-size x-last-death-exchange x-last-death-queue x-last-death-reason x-local-random x-match x-max-age x-max-in-memory-bytes
         x-max-in-memory-length x-max-length x-max-length-bytes x-max-parked x-max-priority x-message-ttl x-millrace-ledger x-modulus-hash x-nack-counts x-first-death- x-former-type x-last-death- x-millrace-arriving
         x-overflow x-parked-from x-priority x-queue-leader-locator x-queue-master-locator x-queue-mode x-queue-version x-quorum-initial-group-size

@@ -76,6 +76,8 @@ enum Verb {
     Feature(verb::feature::Args),
     /// Show, name, list and verify the backups in an object store
     Backup(verb::backup::Args),
+    /// Move in from a running Kafka or RabbitMQ: check, create, follow and promote links
+    Link(Box<verb::link::Args>),
     /// List, show, create, change and delete topics
     Topic(verb::topic::Args),
     /// List partitions, move their replicas and elect their leaders
@@ -163,6 +165,7 @@ fn dispatch(args: Args) -> anyhow::Result<()> {
         Verb::Restore(args) => runtime::one_thread(verb::restore::run(*args)),
         Verb::Feature(args) => runtime::one_thread(verb::feature::run(args)),
         Verb::Backup(args) => runtime::one_thread(verb::backup::run(args)),
+        Verb::Link(args) => runtime::one_thread(verb::link::run(*args)),
         Verb::Topic(args) => runtime::one_thread(verb::topic::run(args)),
         Verb::Partition(args) => runtime::one_thread(verb::partition::run(args)),
         Verb::Queue(args) => runtime::one_thread(verb::queue::run(args)),

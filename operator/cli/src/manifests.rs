@@ -119,6 +119,16 @@ pub(crate) fn dry_run(
             problems.push(document.problem("spec", error.message));
         }
     }
+    for Located { resource, document } in &manifests.links {
+        let name = resource.metadata.name.as_deref().unwrap_or_default();
+        if let Err(error) = broker::node::check_link(name, &plan::link::spec(&resource.spec)) {
+            let field = match error.field.as_deref() {
+                Some("name") => "metadata.name",
+                _ => "spec",
+            };
+            problems.push(document.problem(field, error.message));
+        }
+    }
     problems.extend(refused_schemas_and_contracts(
         manifests,
         &mut brokers,

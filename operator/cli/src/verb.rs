@@ -23,6 +23,7 @@ pub(crate) mod group;
 pub(crate) mod health;
 pub(crate) mod history;
 pub(crate) mod ledger;
+pub(crate) mod link;
 pub(crate) mod local;
 pub(crate) mod login;
 pub(crate) mod logs;

@@ -31,6 +31,7 @@ mod remainder;
 mod resource;
 mod routing;
 mod shape;
+mod shovels;
 mod stated;
 mod strimzi;
 #[cfg(test)]
@@ -162,6 +163,7 @@ fn take(all: &mut Collected<'_>, resource: &Resource) -> Result<(), Problem> {
         (RABBITMQ, "Binding") => topology::binding,
         (RABBITMQ, "Vhost") => topology::vhost,
         (RABBITMQ, "Policy" | "OperatorPolicy") => topology::policy,
+        (RABBITMQ, "Shovel" | "Federation") => shovels::resource,
         (RABBITMQ, "User") => access::user,
         (RABBITMQ, "Permission" | "TopicPermission") => access::permission,
         _ => {

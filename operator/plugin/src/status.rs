@@ -8,6 +8,7 @@ use crds::condition::READY;
 use crds::consumer_group::ConsumerGroup;
 use crds::event_contract::EventContract;
 use crds::exchange::Exchange;
+use crds::link::Link;
 use crds::queue::Queue;
 use crds::restore::Restore;
 use crds::schema::Schema;
@@ -107,6 +108,7 @@ impl Cluster {
             ApiResource::erase::<EventContract>(&()),
             ApiResource::erase::<Backup>(&()),
             ApiResource::erase::<Restore>(&()),
+            ApiResource::erase::<Link>(&()),
         ];
         let (mut all, params) = (Vec::<DynamicObject>::new(), ListParams::default());
         let spec = &self.object.spec;

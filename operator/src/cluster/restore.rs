@@ -8,6 +8,8 @@ use crds::broker_cluster::{
 };
 use crds::condition::{Finding, Summary};
 use k8s_openapi::api::core::v1::{ContainerStatus, Pod};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
+use k8s_openapi::jiff::Timestamp;
 
 use super::deployed::Deployed;
 use super::pass::Pass;
@@ -15,21 +17,26 @@ use super::view::View;
 use super::{build, store_config};
 use crate::declared::Cause;
 use crate::roller;
-use crate::status::time;
+use crate::status::{time, whole_seconds};
 
 #[cfg(test)]
 mod tests;
 
 const RESTORING: &str = "Restoring";
+const FOLLOWING: &str = "Following";
 const BLOCKED: &str = "RestoreBlocked";
 const HAS_OWN_DATA: &str = "HasOwnData";
+const REFRESH_SECONDS: i64 = 20;
 /// The exit code of a command line that the program does not understand.
 const USAGE_ERROR: i32 = 2;
 
 /// By the brokers' last answer, which may be from an earlier reconcile.
 pub(super) fn is_under_way(status: &BrokerClusterStatus) -> bool {
     let phase = status.restore.as_ref().map(|restore| restore.phase);
-    matches!(phase, Some(RestorePhase::Preparing | RestorePhase::Copying))
+    matches!(
+        phase,
+        Some(RestorePhase::Preparing | RestorePhase::Copying | RestorePhase::Following)
+    )
 }
 
 /// Whether the cluster serves restored data.
@@ -41,23 +48,45 @@ pub(super) fn is_open(status: &BrokerClusterStatus) -> bool {
 /// Runs before the steps that wait for a restore.
 pub(super) fn observe(pass: &mut Pass<'_>, view: &View) {
     if let Some(seen) = &view.restore {
-        pass.status.restore = status(seen);
+        let before = pass.status.restore.take();
+        pass.status.restore = status(seen).map(|now| steadied(before, now, pass.now));
     } else if view.seen.is_some() && is_under_way(&pass.status) {
         pass.status.restore = None;
+    } else if let Some(status) = &mut pass.status.restore
+        && status.observed_at.take().is_some()
+    {
+        status.lag_seconds = None;
     }
+}
+
+/// Each write of the status starts another reconcile, so the figures of a standby are kept for a while.
+fn steadied(before: Option<RestoreStatus>, seen: RestoreStatus, now: Timestamp) -> RestoreStatus {
+    if seen.phase != RestorePhase::Following {
+        return seen;
+    }
+    let is_recent =
+        |at: &Time| (0..REFRESH_SECONDS).contains(&(now.as_second() - at.0.as_second()));
+    let kept = before.filter(|before| before.observed_at.as_ref().is_some_and(is_recent));
+    kept.unwrap_or_else(|| RestoreStatus {
+        observed_at: time(now.as_millisecond()),
+        ..seen
+    })
 }
 
 /// Runs after the brokers' state is summed up. A cluster with `spec.restore` is not ready without the restored data.
 pub(super) fn report(pass: &mut Pass<'_>, view: &View) {
     let is_asked = pass.object.spec.restore.is_some();
+    // `standby` reports a cluster that waits for its failback.
+    let fails_back = super::standby::follows(pass.object) && !is_under_way(&pass.status);
     let problem = view.restore.as_ref().and_then(|of| of.problem.as_deref());
+    let problem = problem.filter(|_| !fails_back);
     let unsupported = unsupported(view).filter(|_| is_asked);
     if let Some(status) = &pass.status.restore {
         pass.findings.extend(findings(status, problem));
         let (reason, message) = describe(status, problem);
         if pending(view).is_some() {
             pass.state = Some(Summary::Reconciling { reason, message });
-        } else if is_asked && status.phase == RestorePhase::Ignored {
+        } else if is_asked && !fails_back && status.phase == RestorePhase::Ignored {
             let message = format!(
                 "{message}; remove spec.restore to keep that data, or restore into a BrokerCluster with another name"
             );
@@ -94,7 +123,7 @@ fn unsupported(view: &View) -> Option<Cause> {
 }
 
 /// While the brokers restore, an outdated pod restarts only if that may correct the restore. It then needs no permit,
-/// because no broker serves.
+/// because no broker serves. A standby never ends by itself, so its outdated pods restart at once.
 pub(super) fn adjust(pod: &mut roller::Pod, real: &Pod, view: &View, deployed: &Deployed) {
     let Some(restore) = pending(view).filter(|_| !pod.is_idle()) else {
         return;
@@ -103,18 +132,23 @@ pub(super) fn adjust(pod: &mut roller::Pod, real: &Pod, view: &View, deployed: &
     let has_other_keys = files.is_some_and(|(own, wanted)| {
         store_config::restore_keys(&own) != store_config::restore_keys(&wanted)
     });
-    if !pod.ready && (has_other_keys || restore.problem.is_some()) {
+    if is_following(view) || (!pod.ready && (has_other_keys || restore.problem.is_some())) {
         pod.started = false;
     } else {
         pod.target.clone_from(&deployed.target);
     }
 }
 
+/// The pods of a standby are ready, although no broker describes the cluster.
+pub(super) fn is_following(view: &View) -> bool {
+    pending(view).is_some_and(|of| of.phase == admin::RestorePhase::Following)
+}
+
 /// The restore, if this reconcile has seen that it holds the brokers back.
 fn pending(view: &View) -> Option<&ClusterRestore> {
-    use admin::RestorePhase::{Copying, Preparing};
+    use admin::RestorePhase::{Copying, Following, Preparing};
     let restore = view.restore.as_ref().filter(|_| view.seen.is_none());
-    restore.filter(|of| matches!(of.phase, Preparing | Copying))
+    restore.filter(|of| matches!(of.phase, Preparing | Copying | Following))
 }
 
 /// Each write of the status starts another reconcile, so the progress is in whole percent.
@@ -126,6 +160,7 @@ fn status(seen: &ClusterRestore) -> Option<RestoreStatus> {
         admin::RestorePhase::Ignored => (RestorePhase::Ignored, 0),
         admin::RestorePhase::Preparing => (RestorePhase::Preparing, 0),
         admin::RestorePhase::Copying => (RestorePhase::Copying, share),
+        admin::RestorePhase::Following => (RestorePhase::Following, 100),
         admin::RestorePhase::Held => (RestorePhase::Held, 100),
         admin::RestorePhase::Finished => (RestorePhase::Finished, 100),
     };
@@ -133,6 +168,8 @@ fn status(seen: &ClusterRestore) -> Option<RestoreStatus> {
         phase,
         percent,
         point: seen.point.as_ref().and_then(|of| time(of.time_ms)),
+        lag_seconds: seen.lag_seconds.map(whole_seconds),
+        observed_at: None,
     })
 }
 
@@ -145,6 +182,7 @@ fn describe(status: &RestoreStatus, problem: Option<&str>) -> (&'static str, Str
             RESTORING,
             format!("restoring the cluster{point}: {percent}%"),
         ),
+        RestorePhase::Following => (FOLLOWING, "the cluster is a standby".to_owned()),
         RestorePhase::Held | RestorePhase::Finished => {
             (RESTORED, format!("the cluster was restored{point}"))
         }

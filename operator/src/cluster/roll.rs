@@ -154,6 +154,13 @@ fn hold(pass: &Pass<'_>, applied: bool) -> Option<&'static str> {
 
 /// What the brokers say about the candidate; silence is no answer, not an error.
 async fn ask(view: &View, world: &World<'_>) -> Option<Brokers> {
+    if restore::is_following(view) {
+        let ready = world.pods.iter().filter(|pod| pod.ready);
+        return Some(Brokers {
+            unfenced: ready.map(|pod| pod.broker).collect(),
+            ..Brokers::default()
+        });
+    }
     let (admin, seen) = view.admin.as_ref().zip(view.seen.as_ref())?;
     let mut brokers = Brokers {
         controller: seen.controller,

@@ -163,6 +163,13 @@ pub(crate) fn properties(
         );
         set(prefix, "backup", restore.backup.clone());
         set(prefix, "timeline", restore.timeline.clone());
+        for (suffix, flag) in [("follow", restore.follow), ("discard", restore.discard)] {
+            set(
+                prefix,
+                suffix,
+                (flag == Some(true)).then(|| "true".to_owned()),
+            );
+        }
     }
     properties
 }

@@ -160,7 +160,7 @@ fn may_leave(
 fn may_be_read(purpose: Purpose, known: Known) -> bool {
     let is_removed = purpose == Purpose::Restore && !known.is_asked;
     match known.phase {
-        Some(RestorePhase::Held | RestorePhase::Finished) => true,
+        Some(RestorePhase::Following | RestorePhase::Held | RestorePhase::Finished) => true,
         Some(RestorePhase::Copying) => is_removed || !known.is_fresh,
         Some(RestorePhase::Preparing) => is_removed && !known.is_fresh,
         Some(RestorePhase::Ignored) => purpose == Purpose::Own,

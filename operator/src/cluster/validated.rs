@@ -175,6 +175,7 @@ pub(crate) fn check_access(spec: &BrokerClusterSpec) -> Result<(), Refusal> {
     listeners::check(spec)?;
     external::check(spec)?;
     store_config::check(spec)?;
+    super::link_config::check(spec)?;
     super::proxy::check(spec)?;
     security_config::check(spec)
 }
@@ -277,6 +278,7 @@ fn properties(cluster: &BrokerCluster, v: &Cluster) -> BTreeMap<String, String> 
         store_config::DIRECTORY,
         str::to_owned,
     ));
+    properties.extend(super::link_config::property(spec));
     let mut set = |key: &str, value: String| properties.insert(key.to_owned(), value);
     set("cluster.id", v.cluster_id.clone());
     set("log.dirs", "/var/lib/millrace/data".to_owned());

@@ -37,6 +37,8 @@ pub(super) struct View {
     pub(super) lacks_backup: bool,
     /// Asked for only if the spec or the status has a restore. Brokers answer before they serve.
     pub(super) restore: Option<admin::ClusterRestore>,
+    /// Asked for only if the spec has a backup.
+    pub(super) handover: Option<admin::Handover>,
     /// The certificates that each broker uses.
     pub(super) answers: probe::Answers,
 }
@@ -79,6 +81,12 @@ impl View {
         {
             restore = Box::pin(client.cluster_restore()).await.ok();
         }
+        let mut handover = None;
+        if object.spec.backup.is_some()
+            && let Ok(client) = desk.directory.admin(&namespace, &name)
+        {
+            handover = Box::pin(client.handover()).await.ok();
+        }
         let claims: Api<PersistentVolumeClaim> = Api::namespaced(desk.client.clone(), &namespace);
         let claims = claims.list(&labelled).await;
         let claims = claims.doing("list the volumes' claims")?.items;
@@ -95,6 +103,7 @@ impl View {
             backup,
             lacks_backup,
             restore,
+            handover,
             answers,
         })
     }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use api::client::Admin;
-use crds::broker_cluster::{BrokerCluster, RestorePhase};
+use crds::broker_cluster::{BrokerCluster, HANDED_OVER, RestorePhase};
 use crds::condition::Summary;
 
 use super::{Cause, Health, Installation};
@@ -49,6 +49,16 @@ pub(crate) fn reach(
         stop.is_some_and(|stop| stop.is_down())
     };
     match directory.admin(namespace, name) {
+        Ok(_) if cluster.valid().is_some_and(is_standby) => {
+            let message = format!(
+                "BrokerCluster {namespace}/{name} is a standby, and the resource is applied once it has taken over"
+            );
+            Err(rest("ClusterIsStandby", message))
+        }
+        Ok(_) if cluster.valid().is_some_and(hands_over) => {
+            let message = format!("BrokerCluster {namespace}/{name} hands over to its standby");
+            Err(rest("ClusterHandedOver", message))
+        }
         Ok(_) if cluster.valid().is_some_and(awaits_restore) => {
             let message =
                 format!("BrokerCluster {namespace}/{name} does not have the data of spec.restore");
@@ -56,23 +66,37 @@ pub(crate) fn reach(
         }
         Ok(brokers) => Ok((cluster, brokers)),
         Err(_) if cluster.valid().is_some_and(is_down) => {
-            let reason = "ClusterStopped";
             let message = format!("BrokerCluster {namespace}/{name} is stopped");
-            Err(Box::new(Unreached {
-                health: Health::absent(Cause::new(reason, &message)),
-                summary: Summary::Stopped { reason, message },
-            }))
+            Err(rest("ClusterStopped", message))
         }
         Err(_) => Err(wait("ClusterNotReady", format!("no broker of {name} runs"))),
     }
 }
 
 /// An object that is created in such a cluster would be empty, and would look like the restored one.
-fn awaits_restore(cluster: &BrokerCluster) -> bool {
+pub(crate) fn awaits_restore(cluster: &BrokerCluster) -> bool {
     let restore = cluster.status.as_ref().and_then(|of| of.restore.as_ref());
     let phase = restore.map(|restore| restore.phase);
     cluster.spec.restore.is_some()
         && !matches!(phase, Some(RestorePhase::Held | RestorePhase::Finished))
+}
+
+fn is_standby(cluster: &BrokerCluster) -> bool {
+    let restore = cluster.status.as_ref().and_then(|of| of.restore.as_ref());
+    restore.is_some_and(|restore| restore.phase == RestorePhase::Following)
+}
+
+pub(crate) fn hands_over(cluster: &BrokerCluster) -> bool {
+    let mut conditions = cluster.status.iter().flat_map(|of| &of.conditions);
+    conditions.any(|condition| condition.type_ == HANDED_OVER)
+}
+
+/// The cluster does not serve, and is not meant to.
+fn rest(reason: &'static str, message: String) -> Box<Unreached> {
+    Box::new(Unreached {
+        health: Health::absent(Cause::new(reason, &message)),
+        summary: Summary::Stopped { reason, message },
+    })
 }
 
 fn stall(reason: &'static str, message: String) -> Box<Unreached> {

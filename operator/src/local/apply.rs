@@ -33,6 +33,7 @@ use crate::{queue, topic};
 
 mod archive;
 mod group;
+mod link;
 mod owner;
 mod registry;
 mod user;
@@ -138,6 +139,15 @@ pub(super) async fn apply(
             Ok(given) => {
                 let result = run.user(&user.resource, given).await;
                 run.tell("User", user, &user.resource.name_any(), result);
+            }
+            Err(problem) => run.problems.push(problem),
+        }
+    }
+    for link in &manifests.links {
+        match manifests.link_credentials(link) {
+            Ok(credentials) => {
+                let result = Box::pin(run.link(&link.resource, credentials)).await;
+                run.show("Link", &link.document, &link.resource.name_any(), result);
             }
             Err(problem) => run.problems.push(problem),
         }

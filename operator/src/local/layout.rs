@@ -373,6 +373,9 @@ impl Layout {
         for (key, value) in &config {
             text += &format!("{key}={value}\n");
         }
+        if let Some((key, value)) = spec.and_then(crate::cluster::link_config::property) {
+            text += &format!("{key}={value}\n");
+        }
         text += &spec.map(|spec| self.proxy_keys(spec)).unwrap_or_default();
         // The last of two equal keys wins, so no manifest weakens `--tls`.
         if let Some(security) = &self.security {

@@ -16,6 +16,7 @@ use crds::broker_cluster::BrokerCluster;
 use crds::consumer_group::ConsumerGroup;
 use crds::event_contract::EventContract;
 use crds::exchange::Exchange;
+use crds::link::Link;
 use crds::queue::Queue;
 use crds::restore::Restore;
 use crds::schema::Schema;
@@ -27,6 +28,7 @@ mod brokers;
 mod document;
 mod foreign;
 mod grouping;
+mod links;
 mod metadata;
 mod problem;
 pub mod raw;
@@ -64,6 +66,7 @@ pub struct Manifests {
     pub contracts: Vec<Located<EventContract>>,
     pub backups: Vec<Located<Backup>>,
     pub restores: Vec<Located<Restore>>,
+    pub links: Vec<Located<Link>>,
     /// Those of all files, whichever cluster they are for.
     secrets: Arc<Secrets>,
     config_maps: Arc<Vec<Document>>,
@@ -149,6 +152,7 @@ fn read_grouped(
         manifests.secrets = Arc::clone(&secrets);
         in_use.extend(manifests.secrets_in_use());
         in_use.extend(manifests.store_secrets_in_use());
+        in_use.extend(manifests.link_secrets_in_use());
     }
     if let Some(first) = clusters.first_mut() {
         first.skipped = found.skipped;
@@ -237,6 +241,7 @@ impl Manifests {
             + self.contracts.len()
             + self.backups.len()
             + self.restores.len()
+            + self.links.len()
     }
 
     #[must_use]

@@ -57,6 +57,7 @@ impl Collector for Resources {
         conditions.add(&self.contracts, now);
         conditions.add(&self.backups, now);
         conditions.add(&self.restores, now);
+        conditions.add(&self.links, now);
         conditions.encode(&mut encoder)?;
         let all = self.clusters.store.state();
         clusters::encode(all.iter().filter_map(|c| c.valid()), now, &mut encoder)?;

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::{Named, Owner};
 
 /// The restore of the whole cluster.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct ClusterRestore {
     pub phase: RestorePhase,
     /// One sentence for people.
@@ -21,6 +21,38 @@ pub struct ClusterRestore {
     /// Of all replicas.
     pub bytes_done: u64,
     pub bytes_total: u64,
+    /// Of a standby, the age of `point`. After a fail-over it is the age that the point had at the order, and after a promotion 0.
+    #[serde(default)]
+    pub lag_seconds: Option<f64>,
+}
+
+/// The step by which a cluster leaves its clients to its standby.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Handover {
+    pub phase: HandoverPhase,
+    /// One sentence for people.
+    pub message: String,
+    /// Why the handover does not advance, with the way out.
+    #[serde(default)]
+    pub problem: Option<String>,
+    /// The time of the first point that has every acknowledged write.
+    #[serde(default)]
+    pub final_point_ms: Option<i64>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum HandoverPhase {
+    /// The cluster serves its clients.
+    None,
+    /// The brokers end their connections, and take the final point.
+    Closing,
+    /// The store has the final point.
+    Final,
+    /// The handover was cancelled. The cluster serves again when the store shows that.
+    Reopening,
+    #[serde(other)]
+    Unknown,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -34,6 +66,8 @@ pub enum RestorePhase {
     Preparing,
     /// The brokers write their replicas.
     Copying,
+    /// The cluster is a standby that has applied a point. It serves no client.
+    Following,
     /// The cluster serves, and nothing expires.
     Held,
     Finished,

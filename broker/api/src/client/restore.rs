@@ -3,7 +3,7 @@
 use reqwest::Method;
 
 use super::{Admin, Error};
-use crate::admin::{ClusterRestore, RestoreJob, RestoreSpec};
+use crate::admin::{ClusterRestore, Handover, RestoreJob, RestoreSpec};
 
 impl Admin {
     /// A broker answers this before it is ready.
@@ -15,6 +15,34 @@ impl Admin {
     pub async fn finish_restore(&self) -> Result<ClusterRestore, Error> {
         let path = ["v1", "restore", "finish"];
         self.json(Method::POST, &path, &[], &()).await
+    }
+
+    /// Orders a standby to start at the final point of its source. It is refused while the source has not handed over.
+    /// The phase stays `Following` until the cluster serves. It changes nothing in a cluster that has been started.
+    pub async fn promote_standby(&self) -> Result<ClusterRestore, Error> {
+        let path = ["v1", "standby", "promote"];
+        self.json(Method::POST, &path, &[], &()).await
+    }
+
+    /// As [`Self::promote_standby`], at the newest point that the standby can read.
+    pub async fn fail_over_standby(&self) -> Result<ClusterRestore, Error> {
+        let path = ["v1", "standby", "fail-over"];
+        self.json(Method::POST, &path, &[], &()).await
+    }
+
+    pub async fn handover(&self) -> Result<Handover, Error> {
+        self.get(&["v1", "handover"]).await
+    }
+
+    /// Makes the cluster close to its clients and take a final point. The answer may come before that point.
+    pub async fn hand_over(&self) -> Result<Handover, Error> {
+        self.json(Method::POST, &["v1", "handover"], &[], &()).await
+    }
+
+    /// Makes the cluster serve its clients again.
+    pub async fn cancel_handover(&self) -> Result<Handover, Error> {
+        let path = ["v1", "handover"];
+        self.json(Method::DELETE, &path, &[], &()).await
     }
 
     pub async fn restores(&self) -> Result<Vec<RestoreJob>, Error> {

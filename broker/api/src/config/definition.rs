@@ -95,6 +95,7 @@ impl Definition {
         self.kind
             .check(value)
             .and_then(|()| self.rule.check(value))
+            .and_then(|()| super::allow::check(self.name, value))
             .map_err(|reason| {
                 let (value, reason) = match self.rule {
                     Rule::ThrottledReplicas => {

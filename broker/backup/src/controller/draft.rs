@@ -356,7 +356,7 @@ fn logs(image: &Image, schedule: &Schedule) -> BTreeMap<LogKey, Log> {
 }
 
 /// Offsets and transactions are always backed up.
-fn is_excluded(topic: &Topic, schedule: &Schedule) -> bool {
+pub(crate) fn is_excluded(topic: &Topic, schedule: &Schedule) -> bool {
     !topic.internal && schedule.excludes(&topic.name)
 }
 
@@ -383,7 +383,7 @@ fn is_owner(image: &Image, log: LogKey, broker: BrokerId, leader_epoch: Option<E
     }
 }
 
-fn name(image: &Image, log: LogKey) -> String {
+pub(crate) fn name(image: &Image, log: LogKey) -> String {
     let named = match log {
         LogKey::Metadata => None,
         LogKey::Shard(shard) => Some(format!("the quorum queues of shard {shard}")),

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use archive::{Catalog, Timeline, Written};
 use machine::metadata::image::Image;
+use machine::metadata::restore::handover::{Handover, Phase, Request};
 use model::archive::PointRef;
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep, timeout_at};
@@ -99,7 +100,10 @@ impl<'a> Writer<'a> {
                 };
             let is_asked = |image: &Image| {
                 let mut backups = image.archive.backups.values();
-                !self.is_current(image) || backups.any(|backup| backup.asked > self.cut_index)
+                let handover = image.restore.handover.filter(Handover::awaits_point);
+                !self.is_current(image)
+                    || backups.any(|backup| backup.asked > self.cut_index)
+                    || handover.is_some_and(|of| of.since > self.cut_index)
             };
             drop(timeout_at(due, images.wait_for(|image| is_asked(image))).await);
         }
@@ -143,13 +147,20 @@ impl<'a> Writer<'a> {
     async fn try_point(
         &mut self,
         attempt: &mut Attempt<'_>,
-        tries: Tries,
+        mut tries: Tries,
         oldest: Option<PointRef>,
     ) -> Result<Tried, Halt> {
         let cut = attempt.cut(tries.hold).await;
         let Some(cut) = cut else {
             return Ok(Tried::Again);
         };
+        // After a failback the image is empty, and must not become the timeline's newest point.
+        if !self.is_current(&cut.image) {
+            return Err(Halt::Superseded);
+        }
+        let handover = cut.image.restore.handover;
+        // The newest point stays final while the brokers of a former primary are stopped.
+        tries.is_patient |= handover.is_some_and(|of| of.is_closed());
         self.cut_index = cut.image.index;
         let mut draft = Draft::new(self.catalog.as_ref(), cut, self.schedule);
         if tries.is_patient && draft.has_fallen_behind() {
@@ -183,12 +194,29 @@ impl<'a> Writer<'a> {
         self.catalog = Some(Catalog::of(self.catalog.take(), finished.point));
         attempt.set_outcomes(finished.outcomes);
         self.record().await?;
+        self.end_handover_phase(handover).await?;
         self.controller.withdraw(&finished.withdrawn).await?;
         Ok(if is_restorable {
             Tried::Written
         } else {
             Tried::Again
         })
+    }
+
+    /// `handover` is that of the last point's cut. The rules refuse the request if the phase has ended since.
+    async fn end_handover_phase(&self, handover: Option<Handover>) -> Result<(), Halt> {
+        let Some((Handover { phase, since }, last)) = handover.zip(self.catalog.as_ref()) else {
+            return Ok(());
+        };
+        let point = last.summary.point;
+        let request = match phase {
+            Phase::Closed if last.summary.is_whole() => Request::Record { since, point },
+            Phase::Reopening if last.summary.is_restorable() => Request::Reopen { since },
+            _ => return Ok(()),
+        };
+        let metadata = &self.controller.backups.metadata;
+        metadata.submit_as_leader(request.into()).await?;
+        Ok(())
     }
 
     async fn record(&self) -> Result<(), Halt> {

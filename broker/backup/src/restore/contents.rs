@@ -62,14 +62,19 @@ impl Settings {
 
 /// The metadata at the point.
 pub(super) async fn image(store: &Store, catalog: &Arc<Catalog>) -> Result<Image, Trouble> {
+    check_level(catalog)?;
+    let timeline = store.timeline(catalog.summary.timeline);
+    Ok(crate::stored_image(&timeline, Arc::clone(catalog)).await?)
+}
+
+pub(super) fn check_level(catalog: &Catalog) -> Result<(), Trouble> {
     let (level, newest) = (catalog.summary.level, Levels::BUILD.max);
     if level > newest {
         return Err(Trouble::Passing(format!(
             "the point has millrace.version {level}, and this build knows up to {newest}; restore it with a newer release"
         )));
     }
-    let timeline = store.timeline(catalog.summary.timeline);
-    Ok(crate::stored_image(&timeline, Arc::clone(catalog)).await?)
+    Ok(())
 }
 
 pub(super) fn source(catalog: &Catalog, is_restored: impl Fn(LogKey) -> bool) -> Source {

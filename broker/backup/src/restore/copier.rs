@@ -1,5 +1,7 @@
 //! Each broker's part in the restore of a cluster: it writes its replicas before it opens any log.
 
+use std::collections::BTreeMap;
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use archive::Store;
@@ -7,6 +9,7 @@ use broker_partition::tier::Stores;
 use broker_raft::{GroupId, Groups};
 use machine::metadata::image::Image;
 use machine::metadata::restore::cluster::Attempt;
+use model::ShardId;
 use model::archive::LogKey;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
@@ -62,11 +65,31 @@ pub(super) async fn end(restores: &Restores, groups: &Groups, opened: Uuid) -> R
     restores.on_disk(directory::end).await
 }
 
-async fn erase(restores: &Restores, groups: &Groups) -> Result<(), Trouble> {
-    for (shard, folder) in restores.on_disk(directory::begin).await? {
+pub(super) async fn erase(restores: &Restores, groups: &Groups) -> Result<(), Trouble> {
+    erase_shards(restores, groups, restores.on_disk(directory::begin).await?).await
+}
+
+/// Also erases the shards that have a Raft log and no folder.
+pub(super) async fn erase_shards(
+    restores: &Restores,
+    groups: &Groups,
+    folders: Vec<(ShardId, PathBuf)>,
+) -> Result<(), Trouble> {
+    let stored = groups.stored_shards().into_iter();
+    let stored = stored.map(|id| (id, directory::shard(&restores.0.directory, id)));
+    for (shard, folder) in BTreeMap::from_iter(stored.chain(folders)) {
         groups.erase(GroupId::shard(shard), folder).await?;
     }
     Ok(())
+}
+
+pub(super) async fn check_unused(restores: &Restores) -> Result<(), Trouble> {
+    match restores.on_disk(directory::has_other_logs).await? {
+        true => Err(Trouble::Disk(
+            "the data directory has topics or queues of an earlier cluster, and a restore overwrites nothing; give the broker an empty one".to_owned(),
+        )),
+        false => Ok(()),
+    }
 }
 
 struct Copier<'a> {
@@ -129,11 +152,7 @@ impl Copier<'_> {
 
     /// An earlier attempt may have given this broker other logs.
     async fn clear(&self) -> Result<(), Trouble> {
-        if self.restores.on_disk(directory::has_other_logs).await? {
-            return Err(Trouble::Disk(
-                "the data directory has topics or queues of an earlier cluster, and a restore overwrites nothing; give the broker an empty one".to_owned(),
-            ));
-        }
+        check_unused(self.restores).await?;
         erase(self.restores, self.groups).await
     }
 

@@ -83,7 +83,7 @@ async fn step(
 }
 
 /// A lost broker may have served the blank cluster.
-async fn fence(restores: &Restores, image: &Image, id: BrokerId) -> Result<(), Trouble> {
+pub(super) async fn fence(restores: &Restores, image: &Image, id: BrokerId) -> Result<(), Trouble> {
     match image.brokers.get(&id).filter(|broker| !broker.fenced) {
         Some(broker) => {
             let epoch = broker.epoch;
@@ -94,7 +94,7 @@ async fn fence(restores: &Restores, image: &Image, id: BrokerId) -> Result<(), T
 }
 
 /// A cluster whose first broker was killed early has not begun at the newest level.
-async fn raise_level(restores: &Restores, image: &Image) -> Result<(), Trouble> {
+pub(super) async fn raise_level(restores: &Restores, image: &Image) -> Result<(), Trouble> {
     let level = Levels::BUILD.max;
     if let Some(broker) = image.brokers.values().find(|of| !of.levels.contains(level)) {
         return Err(Trouble::Passing(format!(
@@ -182,7 +182,7 @@ async fn begin(
     Ok(())
 }
 
-async fn submit(restores: &Restores, command: Command) -> Result<(), Trouble> {
+pub(super) async fn submit(restores: &Restores, command: Command) -> Result<(), Trouble> {
     let reply = restores.0.metadata.submit_as_leader(command).await;
     Ok(carried_out(reply)?)
 }

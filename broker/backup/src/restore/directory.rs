@@ -11,6 +11,8 @@ use uuid::Uuid;
 const MARKER: &str = "restoring";
 /// Jobs rebuild shards here.
 const SCRATCH: &str = "restore-scratch";
+/// The files of a standby, beside its partitions and shards.
+const STANDBY: &str = "standby";
 const SHARDS: &str = "shards";
 const QUEUES: &str = "queues";
 const PARTITIONS: &str = "partitions";
@@ -39,7 +41,35 @@ pub(super) fn has_other_logs(directory: &Path) -> io::Result<bool> {
 /// Removes the partitions and classic queues of an earlier attempt, and returns its shards with their folders.
 pub(super) fn begin(directory: &Path) -> io::Result<Vec<(ShardId, PathBuf)>> {
     mark(directory, "")?;
-    for kind in [PARTITIONS, QUEUES] {
+    remove_standby(directory)?;
+    remove_logs(directory, &[PARTITIONS, QUEUES])
+}
+
+/// As [`begin`], but a standby keeps its partitions and its own files.
+pub(super) fn unseal(directory: &Path) -> io::Result<Vec<(ShardId, PathBuf)>> {
+    mark(directory, "")?;
+    remove_logs(directory, &[QUEUES])
+}
+
+pub(super) fn standby(directory: &Path) -> PathBuf {
+    directory.join(STANDBY)
+}
+
+pub(super) fn shard(directory: &Path, id: ShardId) -> PathBuf {
+    directory.join(SHARDS).join(id.to_string())
+}
+
+pub(super) fn remove_shard(directory: &Path, id: ShardId) -> io::Result<()> {
+    unless_missing(fs::remove_dir_all(shard(directory, id)))
+}
+
+fn remove_standby(directory: &Path) -> io::Result<()> {
+    let removed = fs::remove_dir_all(standby(directory));
+    unless_missing(removed.and_then(|()| File::open(directory)?.sync_all()))
+}
+
+fn remove_logs(directory: &Path, kinds: &[&str]) -> io::Result<Vec<(ShardId, PathBuf)>> {
+    for kind in kinds {
         for log in folders(&directory.join(kind))? {
             fs::remove_dir_all(log)?;
         }
@@ -56,6 +86,7 @@ pub(super) fn complete(directory: &Path, attempt: Uuid) -> io::Result<()> {
 
 /// The cluster has opened, so the logs are its own. A marker that came back after a power cut could have them removed.
 pub(super) fn end(directory: &Path) -> io::Result<()> {
+    remove_standby(directory)?;
     let removed = fs::remove_file(directory.join(MARKER));
     unless_missing(removed.and_then(|()| File::open(directory)?.sync_all()))
 }
@@ -87,7 +118,7 @@ fn folders(parent: &Path) -> io::Result<Vec<PathBuf>> {
     Ok(paths)
 }
 
-fn unless_missing(done: io::Result<()>) -> io::Result<()> {
+pub(super) fn unless_missing(done: io::Result<()>) -> io::Result<()> {
     match done {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
         done => done,

@@ -64,6 +64,10 @@ impl Restores {
             Ok(_) => return Err(job::id_is_taken(id).into()),
             Err(_) => self.0.metadata.image().admits(&Step::Cancel.of(id))?,
         }
+        if self.0.metadata.image().is_handing_over() {
+            let text = "the cluster has handed over; run the restore on its successor";
+            return Err(Refused::Invalid(text.to_owned()));
+        }
         let store = self.0.store.get().ok_or_else(|| {
             Refused::Invalid(
                 "the cluster has no object store; set millrace.object.store.url".into(),

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use archive::Store;
 use broker_peer::{Encode as _, Json, Mesh, Service};
+use machine::metadata::restore::standby::Step;
 use machine::metadata::restore::tiers::Stored;
 use model::BrokerId;
 use parking_lot::Mutex;
@@ -38,13 +39,50 @@ pub(super) struct Report {
     pub(super) ignored: Option<String>,
     /// The broker has no store, so it carries out no job.
     pub(super) lacks_store: bool,
-    /// By the id of an attempt, of a new topic, or of a filling.
+    /// By the id of an attempt, of a step, of a new topic, or of a filling.
     pub(super) work: BTreeMap<Uuid, Progress>,
+    /// Set once the broker of a standby has read its disk.
+    pub(super) footing: Option<Footing>,
+    /// The last failure of that broker, until it has made a step.
+    pub(super) fault: Option<String>,
+    /// The keys, if they have `millrace.restore.follow`. They are also reported while the broker serves.
+    pub(super) follows: Option<String>,
+    /// The reason for which the controller does not fail the cluster back.
+    pub(super) failback: Option<String>,
+    /// The handover for which this broker has sent its clients away.
+    pub(super) rests: Option<u64>,
+}
+
+/// The steps of a standby that one broker has on its disk.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Footing {
+    pub(super) held: Option<Uuid>,
+    /// It lies beside the held one.
+    pub(super) fetched: Option<Uuid>,
+    /// Of the held point.
+    pub(super) time_ms: Option<i64>,
+    pub(super) bytes: u64,
+    /// Of the newer step.
+    pub(super) is_final: bool,
+    /// The broker cannot stage the image, because no starting broker has some log.
+    pub(super) lacks_logs: bool,
+}
+
+impl Footing {
+    pub(super) fn has(&self, step: &Step) -> bool {
+        [self.held, self.fetched].contains(&Some(step.id))
+    }
+
+    pub(super) fn newest(&self) -> Option<Uuid> {
+        self.fetched.or(self.held)
+    }
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Progress {
     pub(super) bytes: u64,
+    /// The size of the fresh logs in a standby's step.
+    pub(super) bytes_total: u64,
     pub(super) messages: u64,
     /// Copied within the store.
     pub(super) slab_bytes: u64,

@@ -13,6 +13,8 @@ const BACKUP: &str = "millrace.restore.backup";
 const TIMELINE: &str = "millrace.restore.timeline";
 const BROKERS: &str = "millrace.restore.brokers";
 const ABSENCE: &str = "millrace.restore.absence.ms";
+const FOLLOW: &str = "millrace.restore.follow";
+const DISCARD: &str = "millrace.restore.discard";
 const OWN_STORE: &str = "millrace.object.store.url";
 
 const ABSENCE_MS: u64 = 300_000;
@@ -30,6 +32,10 @@ pub struct Settings {
     pub(super) patience: Duration,
     /// Tiered records stay in the store only if the cluster has one of its own.
     pub(super) has_own_store: bool,
+    /// The cluster is a standby.
+    pub(super) follows: bool,
+    /// A failback may drop data that no point has.
+    pub(super) discards: bool,
 }
 
 impl Settings {
@@ -62,6 +68,24 @@ impl Settings {
             value: invalid.value,
             reason: invalid.reason,
         })?;
+        let flag = |key: &str| match given(key).map(str::to_ascii_lowercase).as_deref() {
+            Some("true") => Ok(true),
+            None | Some("false") => Ok(false),
+            Some(_) => Err(problem(key, "give true or false")),
+        };
+        let (follows, discards) = (flag(FOLLOW)?, flag(DISCARD)?);
+        if follows && location.is_none() {
+            return Err(problem(FOLLOW, "a standby needs millrace.restore.url"));
+        }
+        if let Some(key) = [TIME, BACKUP]
+            .iter()
+            .find(|key| follows && given(key).is_some())
+        {
+            return Err(problem(
+                key,
+                "a standby follows the newest point; remove this key",
+            ));
+        }
         let Some(location) = location else {
             return match [TIME, BACKUP, TIMELINE]
                 .iter()
@@ -92,6 +116,8 @@ impl Settings {
                 broker_config::Settings(settings).count(ABSENCE, ABSENCE_MS)?,
             ),
             has_own_store: given(OWN_STORE).is_some(),
+            follows,
+            discards,
         }))
     }
 
@@ -106,6 +132,7 @@ impl Settings {
     /// All brokers must agree on this text. The metadata keep it, so its form must not change.
     pub(super) fn keys(&self) -> String {
         let at = match &self.selector.at {
+            At::Newest if self.follows => "each new point".to_owned(),
             At::Newest => "newest point".to_owned(),
             At::Time(time_ms) => super::view::time(*time_ms),
             At::Backup(name) => format!("backup {name}"),
@@ -150,6 +177,9 @@ pub(super) mod tests {
             (&[URL, time, ("backup", "friday")], BACKUP),
             (&[URL, ("timeline", "old")], TIMELINE),
             (&[URL, ("brokers", "0")], BROKERS),
+            (&[("follow", "true")], FOLLOW),
+            (&[URL, ("follow", "yes")], FOLLOW),
+            (&[URL, ("follow", "true"), time], TIME),
             (&[URL, ("absence.ms", "soon")], ABSENCE),
         ] {
             assert!(read(pairs).unwrap_err().contains(key), "{pairs:?}");

@@ -47,6 +47,11 @@ impl Tiered {
         self.0.get(&log).copied()
     }
 
+    /// The offset from which a local log needs the records of a tiered partition.
+    pub(super) fn local_from(&self, log: LogKey, head: &Head) -> Option<i64> {
+        Some(local_from(head, &self.get(log)?.manifest))
+    }
+
     pub(super) fn all(&self) -> impl Iterator<Item = Stored> {
         self.0.values().copied()
     }

@@ -14,7 +14,7 @@ use uuid::Uuid;
 
 use super::participants::{self, absence, disagreement, loss, select_brokers};
 use super::report::{Progress, Reports};
-use super::{Settings, jobs};
+use super::{Settings, jobs, standby};
 
 const NOT_RESTORED: &str = "clients do not see the data of the backup; to restore them, empty the data directories of all brokers and start all of them with the millrace.restore keys, or else remove the keys";
 
@@ -41,7 +41,23 @@ pub(super) fn cluster(
     image: &Image,
     settings: Option<&Settings>,
     reports: &Reports,
+    now_ms: i64,
 ) -> ClusterRestore {
+    let follows = settings.is_none_or(|settings| settings.follows);
+    if let Some(of) = image.restore.standby.as_deref().filter(|_| follows) {
+        return standby::view::standby(of, settings, reports, now_ms);
+    }
+    let mut shown = restore(image, settings, reports);
+    standby::view::note_take_over(&mut shown, image);
+    let fails_back = settings.is_some_and(|of| standby::failback::is_asked(image, of));
+    if fails_back && shown.phase != RestorePhase::Preparing {
+        shown.problem = reports.values().find_map(|report| report.failback.clone());
+        shown.message += "; it becomes a standby of the cluster that takes over from it";
+    }
+    shown
+}
+
+fn restore(image: &Image, settings: Option<&Settings>, reports: &Reports) -> ClusterRestore {
     let is_current = |attempt: &&Attempt| {
         let has_keys = settings.is_none_or(|settings| settings.keys() == attempt.keys);
         !image.is_restoring() || (has_keys && image.staged_attempt().is_some())
@@ -82,6 +98,7 @@ pub(super) fn cluster(
         point: None,
         bytes_done: 0,
         bytes_total: 0,
+        lag_seconds: None,
     }
 }
 
@@ -113,6 +130,7 @@ fn attempted(attempt: &Attempt, settings: Option<&Settings>, reports: &Reports) 
         point: Some(point(&attempt.source)),
         bytes_done: total,
         bytes_total: total,
+        lag_seconds: None,
     };
     match attempt.phase {
         Phase::Finished => {}

@@ -116,6 +116,11 @@ impl Route<'_> {
                 );
                 Some(Reply::Start)
             }
+            (_, Command::Copy(copy)) => {
+                let (records, outcome) = self.state.copy(self.id, copy, self.context.now_ms);
+                self.write(records);
+                Some(Reply::Copy(outcome))
+            }
             (GroupKind::Classic, command) => self.classic(ticket, command),
             (_, Command::Elapse) => self.change(|change| change.elapse()).and(None),
             (GroupKind::Share, Command::Join(_)) => {

@@ -275,3 +275,60 @@ fn a_pause_takes_one_rebalance_and_a_new_coordinator_ends_it() {
     assert!(group.must_join(generation));
     assert_eq!(group.join("m").1, ASSIGNMENT);
 }
+
+impl Group {
+    fn unknown() -> Self {
+        Self {
+            state: State::new(config()),
+            log: Vec::new(),
+            is_paused: false,
+        }
+    }
+
+    /// Whether the copy was taken, and the offset of partition 0 afterwards.
+    fn copy(&mut self, offset: i64, may_rewind: bool, is_last: bool) -> (bool, Option<i64>) {
+        let offsets = vec![crate::CopiedOffset {
+            topic: "t".into(),
+            topic_id: TopicId::default(),
+            partition: 0,
+            offset,
+            metadata: "".into(),
+            may_rewind,
+        }];
+        let reply = self.run(Command::Copy(crate::OffsetCopy { offsets, is_last }));
+        let committed = self.state.committed("g", "t", 0);
+        assert!(committed.is_none_or(|of| of.shown_leader_epoch() == -1));
+        let is_stored = reply == Some(Reply::Copy(crate::CopyOutcome::Stored));
+        (is_stored, committed.map(|of| of.offset))
+    }
+}
+
+#[test]
+fn copied_offsets_follow_and_go_back_only_where_the_source_did() {
+    let mut group = Group::unknown();
+    assert_eq!(group.copy(20, true, false), (true, Some(20)));
+    group.fail_over();
+    assert_eq!(group.copy(30, false, false), (true, Some(30)));
+    assert_eq!(group.copy(25, false, false), (true, Some(30)));
+    assert_eq!(group.copy(25, true, false), (true, Some(25)));
+    let written = group.log.len();
+    group.copy(25, true, false);
+    assert_eq!(group.log.len(), written);
+}
+
+#[test]
+fn a_commit_a_member_or_the_last_copy_ends_the_copying() {
+    let takeovers: [fn(&mut Group); 3] = [
+        |group| group.commit("", -1, 20).unwrap(),
+        |group| drop(group.join("")),
+        |group| assert!(group.copy(20, true, true).0),
+    ];
+    for take_over in takeovers {
+        let mut group = Group::unknown();
+        group.copy(20, true, false);
+        take_over(&mut group);
+        assert_eq!(group.copy(30, true, false), (false, Some(20)));
+        group.fail_over();
+        assert_eq!(group.copy(30, true, true), (false, Some(20)));
+    }
+}

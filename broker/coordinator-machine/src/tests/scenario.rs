@@ -462,6 +462,7 @@ fn print_reply(reply: &Reply) -> String {
         | Reply::PatternTopics
         | Reply::CreateShareGroup(_)
         | Reply::Reset(_)
+        | Reply::Copy(_)
         | Reply::Start => {
             format!("{reply:?}")
         }

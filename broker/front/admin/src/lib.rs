@@ -29,6 +29,7 @@ mod health;
 mod kafka;
 mod ledger;
 mod letter;
+mod link;
 mod message;
 mod offsets;
 mod opening;
@@ -80,6 +81,7 @@ use tokio_util::sync::CancellationToken;
 pub use dry_run::DryRun;
 use error::Failure;
 pub use kafka::KafkaParts;
+pub use link::{LinkAction, LinkKind, LinkParts, check_link_spec};
 pub use opening::Opening;
 
 /// Bytes of a request body.
@@ -104,6 +106,7 @@ pub struct Parts {
     pub coordinators: Coordinators,
     pub dead_letters: broker_dead_letters::DeadLetters,
     pub kafka: KafkaParts,
+    pub links: LinkParts,
     pub rebalancer: Rebalancer,
     pub security: Security,
     pub survey: broker_stats::Survey,
@@ -355,6 +358,7 @@ fn routes() -> Router<Api> {
                 .delete(restart::release),
         )
         .merge(kafka::routes())
+        .merge(link::routes())
         .merge(message::routes())
         .fallback(error::no_such_path)
         .layer(DefaultBodyLimit::max(BODY_BYTES_MAX))

@@ -5,9 +5,10 @@
 use std::convert::Infallible;
 use std::sync::{Arc, OnceLock};
 
+use api::admin::ErrorCode;
 use axum::Router;
 use axum::extract::{Request, State};
-use axum::http::StatusCode;
+use axum::http::{Method, StatusCode};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use broker_auth::{AdminPlaintext, Listeners, Security, Settings};
@@ -15,13 +16,17 @@ use broker_backup::restore::Restores;
 use broker_metadata as metadata;
 use broker_peer::{Alive, Mesh};
 use broker_recovery::Recoverer;
+use broker_runtime::telemetry::Telemetry;
 use model::BrokerId;
 use parking_lot::Mutex;
 use std::time::Duration;
 use tokio::sync::watch;
 use tower_service::Service;
 
+use super::error::Failure;
 use super::{Parts, gate, probe, recovery, restore, security, whole};
+
+const HANDED_OVER: &str = "the cluster has handed over to its standby, and takes no change; use the standby, or run `millrace restore hand-over --cancel`";
 
 /// What answers on the admin listener: at first little, then everything. Cheap to clone.
 #[derive(Clone)]
@@ -33,7 +38,7 @@ struct Inner {
     handshake_timeout: Duration,
     mesh: OnceLock<Mesh>,
     recovery: OnceLock<Recoverer>,
-    restores: OnceLock<Restores>,
+    restores: OnceLock<(Restores, Telemetry)>,
     security: OnceLock<Security>,
     stage: Mutex<Stage>,
     whole: OnceLock<Router>,
@@ -81,13 +86,23 @@ impl Opening {
         self.0.recovery.get()
     }
 
-    /// From now on `/v1/restore` answers.
-    pub fn offer_restores(&self, restores: Restores) {
-        self.0.restores.get_or_init(|| restores);
+    /// From now on `/v1/restore` answers, and a standby has probes and metrics.
+    pub fn offer_restores(&self, restores: Restores, telemetry: Telemetry) {
+        self.0.restores.get_or_init(|| (restores, telemetry));
     }
 
     pub(super) fn restores(&self) -> Option<&Restores> {
-        self.0.restores.get()
+        self.0.restores.get().map(|(restores, _)| restores)
+    }
+
+    /// The answer of a broker that does not serve.
+    fn early(&self, request: &Request) -> Response {
+        let standby = self.0.restores.get().filter(|of| of.0.is_following());
+        match (standby, request.uri().path()) {
+            (Some(_), "/readyz") => "ready as a standby\n".into_response(),
+            (Some((_, telemetry)), "/metrics") => probe::encoded(telemetry).into_response(),
+            _ => self.starting(),
+        }
     }
 
     /// The logs are read; from now on it is up to the metadata group.
@@ -218,10 +233,34 @@ impl Opening {
 async fn answer(State(opening): State<Opening>, request: Request) -> Response {
     match opening.0.whole.get().cloned() {
         Some(mut whole) => {
+            let is_write = writes_data(request.method(), request.uri().path());
+            let security = opening.security().filter(|_| is_write);
+            let _visit = match security.map(|security| security.door().enter()) {
+                Some(None) => return Failure::new(ErrorCode::InUse, HANDED_OVER).into_response(),
+                visit => visit,
+            };
             // A router is always ready.
             let Ok::<_, Infallible>(response) = whole.call(request).await;
             response
         }
-        None => opening.starting(),
+        None => opening.early(&request),
     }
+}
+
+/// Whether the request may change something that a standby takes over. The brokers can be run also during a handover.
+fn writes_data(method: &Method, path: &str) -> bool {
+    const OF_BROKERS: [&str; 10] = [
+        "backup",
+        "backups",
+        "brokers",
+        "configs",
+        "cordon",
+        "features",
+        "partitions",
+        "rebalance",
+        "restart-permit",
+        "shards",
+    ];
+    let subject = path.split('/').nth(2).unwrap_or_default();
+    !method.is_safe() && !OF_BROKERS.contains(&subject)
 }

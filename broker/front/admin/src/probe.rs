@@ -3,6 +3,7 @@
 use axum::extract::State;
 use axum::http::{StatusCode, header};
 use axum::response::IntoResponse;
+use broker_runtime::telemetry::Telemetry;
 use machine::metadata::image::Image;
 use model::BrokerId;
 use tokio::sync::watch;
@@ -35,8 +36,11 @@ pub(super) async fn ready(State(api): State<Api>) -> (StatusCode, &'static str) 
 }
 
 pub(super) async fn metrics(State(api): State<Api>) -> impl IntoResponse {
-    let text = api.parts.telemetry.encode();
-    ([(header::CONTENT_TYPE, OPENMETRICS)], text)
+    encoded(&api.parts.telemetry)
+}
+
+pub(super) fn encoded(telemetry: &Telemetry) -> impl IntoResponse + use<> {
+    ([(header::CONTENT_TYPE, OPENMETRICS)], telemetry.encode())
 }
 
 /// Sets `caught_up` once, when the broker is in the ISR of all it keeps. It stays set: a replica

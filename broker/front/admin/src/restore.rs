@@ -1,6 +1,6 @@
-//! `/v1/restore` and `/v1/restores`. The restore of a cluster is shown before the broker serves.
+//! `/v1/restore`, `/v1/restores`, `/v1/standby` and `/v1/handover`. A restore or a standby answers before the broker serves.
 
-use api::admin::{ClusterRestore, ErrorCode, Outcome, RestoreJob, RestoreSpec};
+use api::admin::{ClusterRestore, ErrorCode, Handover, Outcome, RestoreJob, RestoreSpec};
 use axum::extract::{FromRequestParts, Path};
 use axum::http::request::Parts;
 use axum::response::Response;
@@ -16,6 +16,12 @@ pub(super) fn routes() -> Router<Opening> {
     Router::new()
         .route("/v1/restore", get(status))
         .route("/v1/restore/finish", post(finish))
+        .route("/v1/standby/promote", post(promote))
+        .route("/v1/standby/fail-over", post(fail_over))
+        .route(
+            "/v1/handover",
+            get(handover).post(hand_over).delete(cancel_handover),
+        )
         .route("/v1/restores", get(list))
         .route("/v1/restores/{id}", get(show).put(start).delete(cancel))
 }
@@ -38,6 +44,26 @@ async fn status(Registered(restores): Registered) -> Json<ClusterRestore> {
 
 async fn finish(Serving(restores): Serving) -> Result<Json<ClusterRestore>, Failure> {
     Ok(Json(restores.finish().await?))
+}
+
+async fn promote(Registered(restores): Registered) -> Result<Json<ClusterRestore>, Failure> {
+    Ok(Json(restores.promote().await?))
+}
+
+async fn fail_over(Registered(restores): Registered) -> Result<Json<ClusterRestore>, Failure> {
+    Ok(Json(restores.fail_over().await?))
+}
+
+async fn handover(Serving(restores): Serving) -> Json<Handover> {
+    Json(restores.handover().await)
+}
+
+async fn hand_over(Serving(restores): Serving) -> Result<Json<Handover>, Failure> {
+    Ok(Json(restores.hand_over().await?))
+}
+
+async fn cancel_handover(Serving(restores): Serving) -> Result<Json<Handover>, Failure> {
+    Ok(Json(restores.cancel_handover().await?))
 }
 
 async fn list(Serving(restores): Serving) -> Json<Vec<RestoreJob>> {

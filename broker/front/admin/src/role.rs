@@ -61,8 +61,9 @@ impl Role {
                 | "transactions",
                 ..,
             ] => (Self::Monitoring, Self::Administrator),
-            ["v1", "backup" | "ledgers" | "dead-letters"]
-            | ["v1", "backups", _]
+            ["v1", "backup" | "handover" | "ledgers" | "dead-letters"]
+            | ["v1", "backups" | "links", _]
+            | ["v1", "links"]
             | ["v1", "restore" | "restores", ..]
             | ["v1", "dead-letters", "queues"]
             | ["v1", "ledgers", _]

@@ -1,6 +1,7 @@
 use std::collections::BTreeMap;
 
 mod cluster_state;
+mod links;
 
 use api::admin::{
     Binding, ConfigChanges, Destination, ErrorCode, ExchangeKind, ExchangeSpec, Outcome,
@@ -25,6 +26,7 @@ struct Served {
     started: watch::Sender<bool>,
     stopping: CancellationToken,
     _stop: tokio_util::sync::DropGuard,
+    _disk: tempfile::TempDir,
 }
 
 async fn serve_it() -> Served {
@@ -109,7 +111,9 @@ async fn serve_it() -> Served {
         dir: "/nowhere".into(),
         stop: stopping.clone(),
     });
+    let disk = tempfile::tempdir().unwrap();
     let parts = Parts {
+        links: links::parts(&metadata, disk.path()),
         stream_defaults: Defaults::of(&config, 32 << 20),
         config,
         metadata: metadata.clone(),
@@ -150,6 +154,7 @@ async fn serve_it() -> Served {
         started,
         stopping,
         _stop: stop.drop_guard(),
+        _disk: disk,
     }
 }
 

@@ -40,7 +40,6 @@ use broker_queue::{self as queue, ChannelId, Events, Session};
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt as _, StreamExt as _};
 use machine::routing;
-use tokio::net::TcpStream;
 use tokio_util::sync::CancellationToken;
 
 use super::Front;
@@ -52,6 +51,7 @@ use super::tracking::{Control, Tracked};
 use clock::Clock;
 use coalescing::Coalescing;
 use events::Pending;
+pub(super) use handshake::Arrival;
 use handshake::Opened;
 pub(super) use operation::Queued;
 use operation::{Operation, Over, Waiting};
@@ -70,13 +70,13 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
 ///
 /// A task is as large as the largest thing that it ever awaits, also while it is idle: what happens once is boxed.
 pub(super) async fn run(
-    stream: TcpStream,
+    arrival: Arrival,
     origin: Origin,
     pending: Option<PendingLogin>,
     front: Arc<Front>,
     stop: CancellationToken,
 ) {
-    let opening = stop.run_until_cancelled(open(stream, origin, pending, &front));
+    let opening = stop.run_until_cancelled(open(arrival, origin, pending, &front));
     let Some((connection, events)) = Box::pin(opening).await.flatten() else {
         return;
     };
@@ -88,18 +88,19 @@ pub(super) async fn run(
 
 /// `None` where the client does not get through its handshake.
 async fn open(
-    stream: TcpStream,
+    arrival: Arrival,
     origin: Origin,
     pending: Option<PendingLogin>,
     front: &Arc<Front>,
 ) -> Option<(Box<Connection>, Events)> {
     let clock = Clock::start();
     let peer = origin.address;
+    let is_tcp = matches!(arrival, Arrival::Socket(_));
     // Followed from before the login, so that no change is missed.
     let mut access_changes = front.security.changes();
     access_changes.mark_unchanged();
     let handshake = async {
-        let shaking = handshake::shake(stream, origin, pending.as_ref(), front.clone(), &clock);
+        let shaking = handshake::shake(arrival, origin, pending.as_ref(), front.clone(), &clock);
         match &pending {
             Some(pending) => pending.unless_evicted(shaking).await.unwrap_or(Ok(None)),
             None => shaking.await,
@@ -131,7 +132,7 @@ async fn open(
         tally: front.metrics.publishes.tally(&opened.client.vhost),
         wire: opened.wire,
         socket: opened.socket,
-        coalescing: Coalescing::new(front.config.coalesces_reads),
+        coalescing: Coalescing::new(front.config.coalesces_reads && is_tcp),
         contents,
         unread: Progress::default(),
         client: Arc::new(opened.client),

@@ -20,6 +20,7 @@ mod connection;
 mod consume;
 mod direct;
 mod direct_reply;
+mod in_process;
 mod memory_charge;
 mod metrics;
 mod outage;
@@ -46,6 +47,7 @@ use tokio_util::sync::CancellationToken;
 pub use config::Config;
 pub use direct::{Direct, Got, NewExchange};
 pub use direct_reply::Replies;
+pub use in_process::connect_in_process;
 pub use metrics::Metrics;
 pub use tracking::Tracking;
 
@@ -129,7 +131,10 @@ pub fn serve(
                         listener: listener.clone(),
                         address,
                     };
-                    connection::run(stream, origin, pending, front.clone(), stop.clone())
+                    let arrival = connection::Arrival::Socket(stream);
+                    let own = stop.child_token();
+                    let run = connection::run(arrival, origin, pending, front.clone(), own.clone());
+                    front.metadata.door().escort(run, move || own.cancel())
                 },
             )
         });

@@ -125,7 +125,8 @@ impl Fixture {
                 listener: Listener::plain(Kind::Amqp),
                 address,
             };
-            connection::run(stream, origin, None, front, stop).await;
+            let arrival = connection::Arrival::Socket(stream);
+            connection::run(arrival, origin, None, front, stop).await;
         });
         (Client::connect(address).await, served)
     }

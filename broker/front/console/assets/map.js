@@ -135,7 +135,7 @@ const draw = () => {
   nodes.forEach(updateNode);
   edges.forEach(([, , way, rate], number) => {
     const label = document.getElementById(`edge-${number}`);
-    label?.replaceChildren(rate ?? (way === "binding" || way === "read by" ? "" : way.replace(" exchange", "")));
+    label?.replaceChildren(rate ?? (way === "binding" || way === "read by" || way === "link" ? "" : way.replace(" exchange", "")));
     label?.parentElement?.classList.toggle("busy", rate !== null && rate !== "0/s");
   });
 };

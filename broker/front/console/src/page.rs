@@ -11,6 +11,7 @@ mod exchange;
 mod group;
 mod ledger;
 mod letter;
+mod link;
 mod manifest;
 mod map;
 mod message;
@@ -111,6 +112,8 @@ const ROUTES: &[Route] = &[
     page("restore-finish", "backups", backup::hold::form)
         .post(backup::hold::finish)
         .needs(Role::Administrator),
+    page("links", "links", link::list).needs(Role::Monitoring),
+    page("link", "links", link::show).needs(Role::Monitoring),
     page("schemas", "schemas", schema::list),
     page("schema", "schemas", schema::show),
     page("schema-trial", "schemas", schema::trial_form).post(schema::trial),

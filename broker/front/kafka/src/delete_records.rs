@@ -85,7 +85,7 @@ async fn delete(
     let replica = replicas::find(front, image, topic, Uuid::nil(), asked.partition_index)
         .map_err(|missing| missing.code)?;
     let status = replicas::leading(&replica, -1)?;
-    if !replica.deletes() {
+    if !replica.deletes() || image.links.mirror(replica.partition().topic).is_some() {
         return Err(ErrorCode::PolicyViolation);
     }
     let before = match asked.offset {

@@ -64,6 +64,16 @@ pub(crate) struct Call {
 }
 
 impl Call {
+    /// How far this client reads. A link of another cluster also copies the records that wait for their time.
+    pub(crate) fn read_limit(&self, is_committed: bool) -> broker_partition::Limit {
+        use broker_partition::Limit;
+        match self.client_id.as_deref() {
+            _ if is_committed => Limit::LastStable,
+            Some(machine::metadata::link::CLIENT_ID) => Limit::Stored,
+            _ => Limit::HighWatermark,
+        }
+    }
+
     /// By the image of now.
     pub(crate) fn rights(&self) -> Rights {
         Rights {

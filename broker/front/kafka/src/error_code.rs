@@ -34,6 +34,8 @@ pub(crate) fn append(error: &AppendError) -> ErrorCode {
         // Kafka's choice: old producers do not retry on a coordinator's error in a produce response.
         AppendError::Unverified => ErrorCode::NotEnoughReplicas,
         AppendError::CoordinatorFenced { .. } => ErrorCode::TransactionCoordinatorFenced,
+        // The links answer a mirror's producers. A batch gets here only while the replica lags behind the promotion.
+        AppendError::Mirror { .. } => ErrorCode::NotEnoughReplicas,
         AppendError::Storage(_) => ErrorCode::KafkaStorageError,
     }
 }
@@ -58,6 +60,7 @@ pub(crate) fn delete(error: &DeleteError) -> ErrorCode {
     match error {
         DeleteError::NotLeader { .. } | DeleteError::Stopping => ErrorCode::NotLeaderOrFollower,
         DeleteError::OffsetOutOfRange { .. } => ErrorCode::OffsetOutOfRange,
+        DeleteError::Mirror => ErrorCode::PolicyViolation,
         DeleteError::Storage(_) => ErrorCode::KafkaStorageError,
     }
 }
@@ -191,6 +194,7 @@ pub(crate) fn marker(error: &broker_txn::MarkerError) -> ErrorCode {
     match error {
         MarkerError::UnknownPartition => ErrorCode::UnknownTopicOrPartition,
         MarkerError::NoReplica | MarkerError::GroupUnavailable(_) => ErrorCode::NotLeaderOrFollower,
+        MarkerError::Append(AppendError::Mirror { is_ending: false }) => ErrorCode::PolicyViolation,
         MarkerError::Append(error) => append(error),
         MarkerError::Group(error) => group(error),
     }

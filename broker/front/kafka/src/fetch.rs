@@ -72,16 +72,13 @@ impl Serve for Request {
                 .min(by_quota)
                 .min(of_all.fold(0, usize::saturating_add)),
             patience: Duration::from_millis(u64::try_from(self.max_wait_ms).unwrap_or_default()),
-            limit: if committed {
-                Limit::LastStable
-            } else {
-                Limit::HighWatermark
-            },
+            limit: call.read_limit(committed),
             sends_files: call.client.takes_files && front.limits.load().sendfile,
         };
         let image = front.metadata.image();
         let nearby = Nearby::of(&self, call.version, &front.config);
         let is_follower = self.replica_id >= 0 || self.replica_state.replica_id >= 0;
+        let is_link = terms.limit == Limit::Stored;
         let mut watched: Vec<Watched> = begun
             .wanted
             .iter()
@@ -93,7 +90,7 @@ impl Serve for Request {
                 session: session.clone(),
                 image,
             };
-            refuse_denied(&mut watched, &begun.wanted, &rights, is_follower);
+            refuse_denied(&mut watched, &begun.wanted, &rights, is_follower, is_link);
         }
         let (readers, stop) = (front.roster.readers(), &front.stop);
         let (requests, replies) = (&front.requests, &front.replies);
@@ -109,7 +106,8 @@ impl Serve for Request {
             if session.confirm(front).await.is_err() {
                 return Answer::Close;
             }
-            refuse_denied(&mut polled, &begun.wanted, &call.rights(), is_follower);
+            let rights = call.rights();
+            refuse_denied(&mut polled, &begun.wanted, &rights, is_follower, is_link);
         }
 
         let lines: Vec<(Key, PartitionData)> = polled
@@ -153,10 +151,20 @@ impl Serve for Request {
 }
 
 /// Asks once for each run of partitions of one topic. A fetch in a follower's name needs `ClusterAction`, as in Kafka.
-fn refuse_denied(watched: &mut [Watched], wanted: &[Wanted], rights: &Rights, is_follower: bool) {
+/// One in a link's name shows waiting records, so it also needs `DescribeConfigs`.
+fn refuse_denied(
+    watched: &mut [Watched],
+    wanted: &[Wanted],
+    rights: &Rights,
+    is_follower: bool,
+    is_link: bool,
+) {
     let may_read = |key: &Key| match directory::topic(&rights.image, &key.topic, key.topic_id) {
         _ if is_follower => rights.may_on_cluster(Operation::ClusterAction),
-        Some(topic) => rights.may(Operation::Read, ResourceType::Topic, &topic.name),
+        Some(topic) => {
+            let may = |operation| rights.may(operation, ResourceType::Topic, &topic.name);
+            may(Operation::Read) && (!is_link || may(Operation::DescribeConfigs))
+        }
         None => {
             !key.topic_id.is_nil() || rights.may(Operation::Read, ResourceType::Topic, &key.topic)
         }

@@ -52,7 +52,7 @@ mod topics;
 mod transactions;
 mod unregister_broker;
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use arc_swap::ArcSwap;
 use broker_auth::{Bound, Security};
@@ -60,7 +60,7 @@ use broker_config::Config;
 use broker_coordinator::Coordinators;
 use broker_metadata as cluster_metadata;
 use broker_net::{self as net, Connections, PendingLogins, Room};
-use broker_partition::{ClientReads, Roster};
+use broker_partition::{ClientReads, MirrorWrites, Roster};
 use broker_peer::Mesh;
 use broker_runtime::telemetry::Telemetry;
 use broker_share::Shares;
@@ -101,6 +101,7 @@ pub struct Front {
     /// For requests before a login. The number of pending logins bounds it.
     login_requests: Arc<Room>,
     forwarder: Arc<forwarding::Forwarder>,
+    mirrors: OnceLock<Arc<dyn MirrorWrites>>,
     /// The broker stops: long polls end, connections finish what they took.
     stop: CancellationToken,
 }
@@ -159,6 +160,7 @@ impl Front {
             security,
             login_requests: Room::new(usize::MAX),
             forwarder: forwarding::Forwarder::start(mesh),
+            mirrors: OnceLock::new(),
             fetch_sessions: fetch::Sessions::new(limits.fetch_sessions_max),
             reads: ClientReads::new(limits.read_bytes_max()),
             sendfile_bytes: Counter::default(),
@@ -176,6 +178,11 @@ impl Front {
             checks,
             stop,
         })
+    }
+
+    /// Sets the part that answers the producers of mirrors. Call it before the first client is served.
+    pub fn serve_mirrors(&self, mirrors: Arc<dyn MirrorWrites>) {
+        self.mirrors.get_or_init(|| mirrors);
     }
 
     /// Takes over what may change of the limits while the broker runs.
@@ -241,7 +248,8 @@ pub fn serve((socket, listener): Bound, front: Arc<Front>) -> BoxFuture<'static,
                 listener: listener.clone(),
                 address,
             };
-            connection::serve(stream, origin, front.clone())
+            let connection = connection::serve(stream, origin, front.clone());
+            front.metadata.door().pass(connection)
         })
         .await;
     })

@@ -4,7 +4,7 @@ mod tiered;
 
 use std::collections::{HashMap, HashSet};
 
-use broker_partition::{Handle, ReadError, Status, TimedOffset};
+use broker_partition::{Handle, Limit, ReadError, Status, TimedOffset};
 use kafka_wire::messages::list_offsets::{
     ListOffsetsPartition, ListOffsetsPartitionResponse, ListOffsetsTopicResponse, Request, Response,
 };
@@ -67,7 +67,7 @@ fn is_by_time(asked: &ListOffsetsPartition) -> bool {
 
 fn answer(request: &Request, call: &Call, searched: &Searched) -> Response {
     let image = call.front.metadata.image();
-    let committed = request.isolation_level == READ_COMMITTED;
+    let limit = call.read_limit(request.isolation_level == READ_COMMITTED);
     let topics = request.topics.iter().map(|topic| {
         let mut times: HashMap<i32, usize> = HashMap::new();
         for asked in &topic.partitions {
@@ -87,7 +87,7 @@ fn answer(request: &Request, call: &Call, searched: &Searched) -> Response {
                     call.version,
                 );
             }
-            let found = find(call, &image, &topic.name, asked, committed, searched);
+            let found = find(call, &image, &topic.name, asked, limit, searched);
             line(asked.partition_index, found, call.version)
         });
         ListOffsetsTopicResponse {
@@ -109,10 +109,11 @@ fn find(
     image: &Image,
     topic: &str,
     asked: &ListOffsetsPartition,
-    committed: bool,
+    limit: Limit,
     searched: &Searched,
 ) -> Found {
     let (front, version) = (&call.front, call.version);
+    let committed = limit == Limit::LastStable;
     let replica = replicas::find(front, image, topic, Uuid::nil(), asked.partition_index)
         .map_err(|missing| missing.code)?;
     let status = replicas::leading(&replica, asked.current_leader_epoch)?;
@@ -122,6 +123,13 @@ fn find(
     }
     let supported = |(timestamp, from): (i64, i16)| asked.timestamp == timestamp && version >= from;
     match asked.timestamp {
+        special::LATEST if status.watermark_settled && limit == Limit::Stored => {
+            let offset = status.high_watermark;
+            Ok(Some(TimedOffset {
+                offset,
+                ..latest(&status, false)
+            }))
+        }
         special::LATEST if status.watermark_settled => Ok(Some(latest(&status, committed))),
         special::LATEST => Err(not_available(version)),
         special::EARLIEST => Ok(Some(at(&replica, status.log_start))),

@@ -3,6 +3,7 @@
 //! Opens no batch: what is in one is checked where it is appended.
 
 mod inspector;
+mod mirror;
 mod transactional;
 
 use std::sync::Arc;
@@ -219,6 +220,12 @@ async fn append(
     partition: PartitionProduceData,
 ) -> PartitionProduceResponse {
     let version = terms.as_ref().ok().map(|terms| terms.version);
+    if let (Ok(terms), Ok(target)) = (&terms, &target)
+        && image.links.mirrors.contains_key(&target.topic)
+        && let Some(response) = mirror::write(front, image, terms, *target, &partition)
+    {
+        return response.await;
+    }
     let appended = match (terms, &target) {
         (Err(failed), _) => Err(failed),
         (_, Err(failed)) => Err(failed.clone()),

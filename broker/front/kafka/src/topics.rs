@@ -165,12 +165,24 @@ pub(super) fn create_on_first_use(front: &Arc<Front>, name: &str) -> bool {
             if let Err(error) = front.groups.ensure_offsets_topic().await {
                 tracing::warn!(topic = name, %error, "a topic was not created on first use");
             }
+        } else if is_expected_by_link(&front, &name).await {
+            tracing::debug!(
+                topic = name,
+                "a topic was not created on first use, because a link may mirror it"
+            );
         } else {
             create_with_defaults(&front, &name).await;
         }
         front.creations.end(&name);
     });
     true
+}
+
+async fn is_expected_by_link(front: &Front, name: &str) -> bool {
+    match front.mirrors.get() {
+        Some(mirrors) => mirrors.expects(name).await,
+        None => false,
+    }
 }
 
 async fn create_with_defaults(front: &Front, name: &str) {

@@ -4,6 +4,7 @@
 mod document;
 mod held_back;
 mod import;
+mod linked;
 mod upload;
 
 use axum::extract::{DefaultBodyLimit, Path, State};
@@ -21,8 +22,8 @@ use super::body::LARGE_BYTES_MAX;
 use super::merge::merge;
 use super::role::Administrator;
 use super::{
-    Api, Failure, binding, exchange, parameter, permission, policy, queue, topic_permission, user,
-    vhost,
+    Api, Failure, Visitor, binding, exchange, parameter, permission, policy, queue,
+    topic_permission, user, vhost,
 };
 pub use document::{Document, InvalidDocument};
 use import::Outcome;
@@ -43,11 +44,15 @@ pub(super) fn routes() -> Router<Api> {
 }
 
 async fn export(_: Administrator, State(api): State<Api>) -> Json<Value> {
+    Json(exported(&api).await)
+}
+
+async fn exported(api: &Api) -> Value {
     let image = api.image();
     let config = &api.front.config;
     let mut contents: Map<String, Value> = Map::new();
     for (name, vhost) in &image.vhosts {
-        for (kind, objects) in contents_of(&api, name, vhost) {
+        for (kind, objects) in contents_of(api, name, vhost) {
             let of_kind = contents.entry(kind).or_insert_with(|| json!([]));
             if let Some(of_kind) = of_kind.as_array_mut() {
                 of_kind.extend(objects);
@@ -55,8 +60,8 @@ async fn export(_: Administrator, State(api): State<Api>) -> Json<Value> {
         }
     }
     let vhosts = image.vhosts.iter();
-    let vhosts = vhosts.map(|(name, vhost)| vhost::definition(&api, name, vhost));
-    let users = user::known(&api).await;
+    let vhosts = vhosts.map(|(name, vhost)| vhost::definition(api, name, vhost));
+    let users = user::known(api).await;
     let cluster = json!({
         "rabbit_version": config.version,
         "rabbitmq_version": config.version,
@@ -66,11 +71,11 @@ async fn export(_: Administrator, State(api): State<Api>) -> Json<Value> {
         "original_cluster_name": api.front.cluster_name,
         "users": users.values().map(|user| user::shown(user)).collect::<Value>(),
         "vhosts": vhosts.collect::<Value>(),
-        "permissions": permission::all(&api).await,
+        "permissions": permission::all(api).await,
         "topic_permissions": topic_permission::all(&image),
         "global_parameters": parameter::all_global(&image),
     });
-    Json(merge(cluster, Value::Object(contents)))
+    merge(cluster, Value::Object(contents))
 }
 
 async fn export_vhost(
@@ -173,7 +178,8 @@ async fn import(
     State(api): State<Api>,
     Upload(body): Upload,
 ) -> Result<Response, Failure> {
-    Ok(told(import::all(&api, &visitor.name, &body, None).await?))
+    let author = importer(&api, &visitor);
+    Ok(told(import::all(&api, &author, &body, None).await?))
 }
 
 async fn import_into_vhost(
@@ -183,8 +189,14 @@ async fn import_into_vhost(
     Upload(body): Upload,
 ) -> Result<Response, Failure> {
     api.enter(&visitor, &vhost)?;
-    let imported = import::all(&api, &visitor.name, &body, Some(&vhost));
+    let author = importer(&api, &visitor);
+    let imported = import::all(&api, &author, &body, Some(&vhost));
     Ok(told(imported.await?))
+}
+
+fn importer(api: &Api, visitor: &Visitor) -> broker_auth::Author {
+    let author = api.front.security.author(&visitor.origin, &visitor.login);
+    author.importing()
 }
 
 /// RabbitMQ's 204 when all was imported; otherwise what was left out and why, and how many objects were imported.

@@ -51,6 +51,7 @@ mod role;
 mod scope;
 mod selector;
 mod server;
+mod shovel;
 mod survey;
 mod topic_permission;
 mod totals;
@@ -65,6 +66,7 @@ use axum::routing::get;
 use broker_amqp::{Direct, Front};
 use broker_metadata as metadata;
 use broker_net::Room;
+use broker_shovel::Shovels;
 use futures::future::BoxFuture;
 use machine::metadata::command::{Command, Reply};
 use machine::metadata::image::{Image, Vhost};
@@ -88,6 +90,8 @@ pub struct Api {
     /// For what requests bring.
     bodies: Arc<Room>,
     console: Router,
+    /// `None` only in tests.
+    shovels: Option<Shovels>,
 }
 
 /// Serves on `listeners` until `stop`, then finishes the requests under way.
@@ -143,6 +147,7 @@ fn routes() -> Router<Api> {
         .merge(topic_permission::routes())
         .merge(limit::routes())
         .merge(parameter::routes())
+        .merge(shovel::routes())
         .nest("/policies", policy::routes(Author::User))
         .nest("/operator-policies", policy::routes(Author::Operator))
         .merge(definition::routes())
@@ -185,7 +190,14 @@ impl Api {
             ports: Arc::default(),
             bodies: Room::new(body::ROOM_BYTES),
             console: Router::new(),
+            shovels: None,
         }
+    }
+
+    #[must_use]
+    pub fn with_shovels(self, shovels: Shovels) -> Self {
+        let shovels = Some(shovels);
+        Self { shovels, ..self }
     }
 
     /// For requests of the console, which carry a [`broker_auth::SessionLogin`]. The console writes their audit lines.

@@ -100,7 +100,14 @@ fn all(api: &Api, image: &Image, stats: &HashMap<BrokerId, NodeStats>) -> Vec<Va
             "proc_total": 1 << 20,
             "rates_mode": "basic",
             "partitions": [],
-            "enabled_plugins": ["rabbitmq_management", "rabbitmq_prometheus"],
+            "enabled_plugins": [
+                "rabbitmq_federation",
+                "rabbitmq_federation_management",
+                "rabbitmq_management",
+                "rabbitmq_prometheus",
+                "rabbitmq_shovel",
+                "rabbitmq_shovel_management",
+            ],
             "applications": [{
                 "name": "millrace",
                 "description": "Millrace",

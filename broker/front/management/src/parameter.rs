@@ -1,10 +1,14 @@
-//! `/api/parameters` and `/api/global-parameters`: kept as they come, for the tools that read them back.
+//! `/api/parameters` and `/api/global-parameters`: kept as they come, for the tools that read them back. Those of
+//! shovels and federation are checked, and stored without their passwords.
 
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
 use axum::routing::get;
 use axum::{Json, Router};
+use broker_auth::Author;
 use broker_queue_store::values::json;
+use broker_shovel::Refused;
+use broker_shovel::parameter::{COMPONENTS, shown};
 use machine::metadata::command::Command;
 use machine::metadata::image::{Image, Vhost};
 use machine::value;
@@ -21,9 +25,6 @@ use super::{Api, Failure};
 
 /// Component under which the parameters of the cluster are kept.
 const GLOBAL: &str = "global";
-
-/// Components of plugins that move messages. Nothing here does, and whoever declares one must not count on it.
-const MOVING: [&str; 3] = ["shovel", "federation-upstream", "federation-upstream-set"];
 
 pub(super) fn routes() -> Router<Api> {
     Router::new()
@@ -47,15 +48,15 @@ pub(super) fn routes() -> Router<Api> {
 pub(super) fn all(name: &str, vhost: &Vhost) -> Vec<Value> {
     let mut all = Vec::new();
     for (component, parameters) in &vhost.parameters {
-        let shown = parameters.iter().map(|(parameter, value)| {
+        let of_component = parameters.iter().map(|(parameter, value)| {
             json!({
                 "vhost": name,
                 "component": component,
                 "name": parameter,
-                "value": json::of(value),
+                "value": shown(component, value),
             })
         });
-        all.extend(shown);
+        all.extend(of_component);
     }
     all
 }
@@ -96,7 +97,28 @@ async fn put(
         let why = "policies may not be set using this method";
         return Err(Failure::bad_request(why));
     }
-    set(&api, Some(vhost), component, name, &body).await
+    let author = api.front.security.author(&visitor.origin, &visitor.login);
+    set_in(&api, author, [vhost, component, name], &body).await
+}
+
+/// Keeps the value that a body gives. A shovel's or an upstream's local end gets the rights of `author`.
+pub(super) async fn set_in(
+    api: &Api,
+    author: Author,
+    [vhost, component, name]: [String; 3],
+    body: &Body,
+) -> Result<Declared, Failure> {
+    let mut value = given(body)?;
+    if COMPONENTS.contains(&component.as_str()) {
+        let absent = || Failure::unavailable("this broker runs no shovels".to_owned());
+        let shovels = api.shovels.as_ref().ok_or_else(absent)?;
+        let prepared = shovels.prepare([&vhost, &component, &name], &value, author);
+        value = prepared.await.map_err(|refused| match refused {
+            Refused::Invalid(why) => Failure::validation_failed(&why),
+            Refused::Unavailable(why) => Failure::unavailable(why),
+        })?;
+    }
+    set(api, Some(vhost), component, name, value).await
 }
 
 async fn delete(
@@ -144,7 +166,7 @@ async fn put_global(
 }
 
 pub(super) async fn set_global(api: &Api, name: String, body: &Body) -> Result<Declared, Failure> {
-    set(api, None, GLOBAL.to_owned(), name, body).await
+    set(api, None, GLOBAL.to_owned(), name, given(body)?).await
 }
 
 async fn delete_global(
@@ -157,24 +179,19 @@ async fn delete_global(
 
 // === both ===
 
-/// Keeps the value that a body gives, for a virtual host or without one for the cluster.
-pub(super) async fn set(
+/// Keeps a value, for a virtual host or without one for the cluster.
+async fn set(
     api: &Api,
     vhost: Option<String>,
     component: String,
     name: String,
-    body: &Body,
+    value: value::Value,
 ) -> Result<Declared, Failure> {
-    if MOVING.contains(&component.as_str()) {
-        return Err(Failure::bad_request(format!(
-            "a {component} would move nothing here; run a shovel on a RabbitMQ, with this cluster at its other end"
-        )));
-    }
     let set = Command::SetParameter {
         vhost,
         component,
         name,
-        value: Some(given(body)?),
+        value: Some(value),
     };
     api.submit(set).await.map(Declared::from)
 }
@@ -188,7 +205,7 @@ fn given(body: &Body) -> Result<value::Value, Failure> {
     })
 }
 
-async fn clear(
+pub(super) async fn clear(
     api: &Api,
     vhost: Option<String>,
     component: String,

@@ -8,9 +8,12 @@ use broker_auth::Permissions;
 use broker_queue_store::values::json;
 use machine::access::acl::{Operation, ResourceType};
 use machine::metadata::command::Command;
+use machine::metadata::feature::Level;
 use machine::metadata::image::Vhost;
+use machine::metadata::link;
 use machine::metadata::policy::{ApplyTo, Author, Policy};
 use machine::routing::checks;
+use machine::value::Value as Argument;
 use serde_json::{Value, json};
 
 use super::body::Body;
@@ -100,9 +103,29 @@ async fn put(
     let policy = read(&name, &body)?;
     machine::policy::check(author, &policy.definition)
         .map_err(|invalid| Failure::bad_request(invalid.to_string()))?;
+    for (key, value) in &policy.definition {
+        if let Some(why) = federation_fault(api.image().level, key, value) {
+            return Err(Failure::validation_failed(&format!("'{key}' {why}")));
+        }
+    }
     may_attach_check(&api, &visitor, &policy)?;
     set(&api, vhost, author, policy).await?;
     Ok(Declared { is_new })
+}
+
+/// Why a key that chooses upstreams cannot be set. Released builds refuse these keys, so they wait for the level of links.
+pub(super) fn federation_fault(level: Level, key: &str, value: &Argument) -> Option<String> {
+    if !machine::policy::FEDERATION_KEYS.contains(&key) {
+        return None;
+    }
+    match (key, value) {
+        _ if level < link::LEVEL => Some(format!("needs millrace.version {}", link::LEVEL.0)),
+        ("federation-upstream-pattern", Argument::String(pattern)) => {
+            let invalid = machine::policy::Pattern::new(pattern).err()?;
+            Some(format!("is not a regular expression: {invalid}"))
+        }
+        _ => None,
+    }
 }
 
 /// A check tells publishers of its subject's schemas. Without a subject the policy reaches any, by the names of new queues.

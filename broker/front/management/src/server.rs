@@ -73,12 +73,13 @@ pub(super) async fn serve(
         };
         let proxies = listener.proxies.clone();
         let router = router.clone().layer(Extension(listener));
+        let door = security.door().clone();
         net::accept(
             socket,
             proxies,
             connections.clone(),
             stop.clone(),
-            move |stream, peer| server.clone().run(stream, peer, router.clone()),
+            move |stream, peer| door.pass(server.clone().run(stream, peer, router.clone())),
         )
     });
     futures::future::join_all(accepting).await;

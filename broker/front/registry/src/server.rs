@@ -47,7 +47,9 @@ pub fn serve(listeners: Vec<Bound>, api: Api, stop: CancellationToken) -> BoxFut
             let router = Router::new().fallback(move |request| answer(routes.clone(), request));
             let proxies = listener.proxies.clone();
             let router = router.layer(Extension(listener));
-            let serve = move |stream, peer| server.clone().run(stream, peer, router.clone());
+            let door = api.metadata.door().clone();
+            let serve =
+                move |stream, peer| door.pass(server.clone().run(stream, peer, router.clone()));
             net::accept(socket, proxies, connections.clone(), stop.clone(), serve)
         });
         join_all(accepting).await;

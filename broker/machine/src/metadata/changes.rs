@@ -13,6 +13,7 @@ use imbl::{OrdMap, Vector};
 use model::{TopicId, TopicPartition};
 
 use super::image::{ConfigResource, Image, Partition, Queue, Topic, Vhost};
+use super::link::{Link, Mirror};
 
 #[cfg(test)]
 mod tests;
@@ -51,6 +52,17 @@ impl<'a> Changes<'a> {
 
     pub fn configs(self) -> impl Iterator<Item = (&'a ConfigResource, Change<&'a Configs>)> {
         Change::both(&self.before.configs, &self.after.configs).entries()
+    }
+
+    /// A link that was created again is one change, with another [`Link::id`] on each side.
+    pub fn links(self) -> impl Iterator<Item = (&'a Arc<str>, Change<&'a Arc<Link>>)> {
+        Change::both(&self.before.links.by_name, &self.after.links.by_name).entries()
+    }
+
+    /// Includes promoted mirrors.
+    pub fn mirrors(self) -> impl Iterator<Item = (TopicId, Change<&'a Arc<Mirror>>)> {
+        let mirrors = Change::both(&self.before.links.mirrors, &self.after.links.mirrors);
+        mirrors.entries().map(|(id, change)| (*id, change))
     }
 
     /// Includes the virtual hosts in which only a queue, an exchange or a binding differs.

@@ -335,6 +335,8 @@ pub enum Command {
     Archive(super::archive::Request),
     /// Needs level 10.
     Restore(super::restore::Request),
+    /// Needs level 10.
+    Link(super::link::Request),
 }
 
 /// The topic of a stream queue, and what it is made with if it is not there.

@@ -261,6 +261,7 @@ pub fn check(image: &Image, group: &str, policy: &Policy) -> Result<(), Refusal>
     }
     for role in policy.roles() {
         let name = policy.name(role);
+        super::link::check_writable(image, &name)?;
         let sharing = image
             .failure_policies
             .iter()

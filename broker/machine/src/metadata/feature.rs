@@ -25,6 +25,7 @@
 //! Level 10 has the requests of [`super::recovery`], and elects by [`super::longest`] after restarts. New patterns are PCRE.
 //! Level 10 also has `NO_REUSE`, the outcomes of retries in ledgers, retention that waits for dead letters, and failure policies without a topic.
 //! It converts classic queues into quorum queues, and has the requests of [`super::archive`] and [`super::restore`]. It tiers topics and streams.
+//! Level 10 also has the requests of [`super::link`].
 //!
 //! A new cluster is at the newest level from its first broker on, as Kafka formats them.
 
@@ -91,6 +92,7 @@ fn level_of(command: &Command) -> i16 {
     match command {
         Command::Archive(_) => super::archive::LEVEL.0,
         Command::Restore(_) => super::restore::LEVEL.0,
+        Command::Link(_) => super::link::LEVEL.0,
         Command::Recovery(_) => super::recovery::LEVEL.0,
         command if stream_bounds::names_tiering(command) => super::archive::LEVEL.0,
         Command::ConvertQueue { .. } => conversion::LEVEL.0,

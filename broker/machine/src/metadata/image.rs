@@ -12,6 +12,7 @@ use super::bindings::Bindings;
 use super::contract::{self, Contracts};
 use super::feature::{Level, Levels};
 use super::indexes::Cached;
+use super::link::Links;
 use super::owner::{Applied, Owners};
 use super::parameter::Parameters;
 use super::policy::Policies;
@@ -104,6 +105,8 @@ pub struct Image {
     pub archive: Archive,
     #[serde(default, skip_serializing_if = "Restore::is_unused")]
     pub restore: Restore,
+    #[serde(default, skip_serializing_if = "Links::is_unused")]
+    pub links: Links,
     /// See [`Image::indexes`].
     #[serde(skip)]
     pub cached: Cached,

@@ -90,6 +90,7 @@ pub(super) fn carry_out(image: &mut Image, request: Request) -> Reply {
             give_up(image, &lost);
             if is_cut {
                 skip_numbers(image);
+                super::link::stop_after_cut(&mut image.links);
             }
         }
         Request::Resume { .. } => {}

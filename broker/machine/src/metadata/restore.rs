@@ -3,8 +3,11 @@
 //! Restored objects enter the image only when their logs are on the disks. Every request needs level 10.
 
 pub mod cluster;
+pub mod handover;
 pub mod job;
+pub mod places;
 pub mod plan;
+pub mod standby;
 pub mod tiers;
 mod transplant;
 
@@ -28,6 +31,10 @@ pub const LEVEL: Level = Level(10);
 pub struct Restore {
     /// It stays for the life of the cluster, so the same keys never restore twice.
     pub cluster: Option<Arc<cluster::Attempt>>,
+    /// Set until a standby opens. `cluster` is then its attempt to start.
+    pub standby: Option<Arc<standby::Standby>>,
+    pub taken_over: Option<standby::TakeOver>,
+    pub handover: Option<handover::Handover>,
     /// The restored image as JSON, until the cluster opens.
     staged: Vector<Arc<str>>,
     /// The parent's [`Image::revision`] at the point.
@@ -54,11 +61,17 @@ pub struct Source {
 pub enum Request {
     Cluster(cluster::Request),
     Job { id: Arc<str>, step: job::Step },
+    Standby(standby::Request),
+    Handover(handover::Request),
 }
 
 impl Restore {
     pub fn is_unused(&self) -> bool {
-        self.cluster.is_none() && self.revision_base == 0 && self.jobs.is_empty()
+        self.cluster.is_none()
+            && self.standby.is_none()
+            && self.handover.is_none()
+            && self.revision_base == 0
+            && self.jobs.is_empty()
     }
 
     /// Whether the queue still lacks some of its restored messages. No client may read it.
@@ -79,7 +92,7 @@ impl Image {
 
     /// Whether a restore of the cluster has begun and not opened yet. No broker is let in.
     pub fn is_restoring(&self) -> bool {
-        self.restore.phase() == Some(cluster::Phase::Copying)
+        self.restore.phase() == Some(cluster::Phase::Copying) || self.restore.standby.is_some()
     }
 
     /// Whether a transaction's partitions and its coordinator may have been restored from different instants.
@@ -102,6 +115,8 @@ pub(super) fn carry_out(
     match request {
         Request::Cluster(request) => cluster::carry_out(image, request, now_ms)?,
         Request::Job { id, step } => job::carry_out(image, id, step, now_ms)?,
+        Request::Standby(request) => standby::carry_out(image, request, now_ms)?,
+        Request::Handover(request) => handover::carry_out(image, request)?,
     }
     Ok(Reply::Done)
 }

@@ -15,6 +15,7 @@ mod growth;
 mod histories;
 mod indexes;
 mod invariants;
+mod links;
 mod longest;
 mod overrides;
 mod queue_moves;

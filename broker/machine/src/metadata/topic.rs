@@ -106,6 +106,7 @@ pub(super) fn delete(image: &mut Image, id: TopicId) -> Result<Reply, Refusal> {
     let topic = image.topics.remove(&id).ok_or(Refusal::UnknownTopic)?;
     image.topic_names.remove(&topic.name);
     image.rebalance.factors.remove(&id);
+    image.links.mirrors.remove(&id);
     image
         .configs
         .remove(&ConfigResource::Topic(Arc::clone(&topic.name)));

@@ -76,6 +76,13 @@ const STRATEGY: Form = Form::OneOf(&["at-most-once", "at-least-once"]);
 const RETRIES: Form = Form::OneOf(&["disabled", "all", "failed", "returned"]);
 const LOCATOR: Form = Form::OneOf(&["client-local", "balanced"]);
 
+/// The keys that federate a queue or an exchange. A policy has at most one.
+pub const FEDERATION_KEYS: [&str; 3] = [
+    "federation-upstream",
+    "federation-upstream-set",
+    "federation-upstream-pattern",
+];
+
 const SETTINGS: &[Setting] = &[
     setting(
         "alternate-exchange",
@@ -135,6 +142,28 @@ const SETTINGS: &[Setting] = &[
         true,
     ),
     setting("expires", Form::Positive, Meeting::Smaller, QUEUES, true),
+    // These choose upstreams, and are no arguments. Level 10 is checked where a policy is set.
+    setting(
+        FEDERATION_KEYS[0],
+        Form::Text,
+        Meeting::First,
+        NOBODY,
+        false,
+    ),
+    setting(
+        FEDERATION_KEYS[1],
+        Form::Text,
+        Meeting::First,
+        NOBODY,
+        false,
+    ),
+    setting(
+        FEDERATION_KEYS[2],
+        Form::Text,
+        Meeting::First,
+        NOBODY,
+        false,
+    ),
     setting("max-age", Form::Age, Meeting::First, STREAMS, false),
     setting(
         "max-in-memory-bytes",
@@ -290,6 +319,11 @@ pub fn check(author: Author, definition: &Table) -> Result<(), InvalidDefinition
             let name = setting.name;
             return Err(InvalidDefinition::Value { name, why });
         }
+    }
+    let mut federating = (FEDERATION_KEYS.into_iter()).filter(|key| definition.contains_key(*key));
+    if let (Some(first), Some(name)) = (federating.next(), federating.next()) {
+        let why = format!("cannot be specified together with '{first}'");
+        return Err(InvalidDefinition::Value { name, why });
     }
     Ok(())
 }

@@ -159,6 +159,10 @@ impl Consumers {
         self.taken
     }
 
+    pub(super) fn best_waiting_priority(&self) -> Option<i32> {
+        self.waiting.keys().next().map(|priority| priority.0)
+    }
+
     pub(super) fn active_len(&self) -> usize {
         self.consuming
     }

@@ -61,6 +61,9 @@ pub enum Refusal {
     Unverified,
     #[error("coordinator epoch {given}, {current} is current")]
     CoordinatorFenced { given: i32, current: i32 },
+    /// With `is_ending` the mirror is being promoted, and the client retries.
+    #[error("the topic is a mirror")]
+    Mirror { is_ending: bool },
     #[error("{0}")]
     Storage(String),
 }
@@ -88,8 +91,10 @@ impl Replica {
         (now_ms, deadline_ms): (i64, i64),
         token: Token,
     ) -> Admission {
-        if let Some(why) = self.inability(ack).or_else(|| self.postponement(writer)) {
-            let expected = self.producers.expected(header);
+        let mirrored = self.mirror_refusal().filter(|_| self.is_leading());
+        let unable = mirrored.or_else(|| self.inability(ack));
+        if let Some(why) = unable.or_else(|| self.postponement(writer)) {
+            let expected = self.expected(header);
             self.missed.note_refused(header, expected, &why, now_ms);
             return Admission::Refused(why);
         }
@@ -239,9 +244,15 @@ impl Replica {
             Some(_) => why,
             None => Refusal::NotLeader,
         };
-        let expected = self.producers.expected(header);
+        let expected = self.expected(header);
         self.missed.note_refused(header, expected, &why, now_ms);
         Admission::Refused(why)
+    }
+
+    /// A mirror may know a producer of its source under the id of this batch.
+    fn expected(&self, header: &Header) -> Option<i32> {
+        let expected = self.producers.expected(header);
+        expected.filter(|_| !self.is_mirror())
     }
 
     /// Whether the batch before this one may have gone to the former leader, which refuses it: librdkafka does not
@@ -257,7 +268,7 @@ impl Replica {
     }
 
     /// Why this replica takes nothing that is to be acknowledged like that.
-    fn inability(&self, ack: Ack) -> Option<Refusal> {
+    pub(super) fn inability(&self, ack: Ack) -> Option<Refusal> {
         let (in_sync, required) = (self.membership.in_sync.len(), self.required());
         if self.leading.is_none() {
             return Some(Refusal::NotLeader);

@@ -271,6 +271,21 @@ impl Producers {
             .retain(|id, p| p.last_ms > before_ms || open.contains_key(id));
     }
 
+    /// Forgets the batches and markers below `end` of the `chosen` producers, and each of them that has nothing else.
+    pub(super) fn forget_below(&mut self, end: Offset, chosen: impl Fn(i64) -> bool) {
+        let open = self.transactions.open();
+        self.by_id.retain(|id, producer| {
+            if !chosen(*id) {
+                return true;
+            }
+            producer
+                .batches
+                .retain(|seen| seen.placed.base_offset >= end);
+            producer.marker.take_if(|marker| marker.offset < end);
+            producer.newest().is_some() || open.contains_key(id)
+        });
+    }
+
     /// Adds the producers of `older` that have no batch from `below` on. No open transaction is added.
     pub fn inherit(&mut self, older: Self, below: Offset) {
         let mut missing: Vec<_> = older.by_id.into_iter().collect();

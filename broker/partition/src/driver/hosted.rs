@@ -50,6 +50,8 @@ pub(super) struct Hosted {
     /// The latest cut for which the driver has noted this replica.
     pub(super) cut: u64,
     pub(super) uploads: Uploads,
+    /// The offset of the last [`Handle::release_retention`].
+    pub(super) retention_released: Offset,
 }
 
 pub(super) struct Waiter {
@@ -70,6 +72,8 @@ impl Hosted {
             self.local
                 .delay_delivery(settings.delay(), clock::wall_ms());
         }
+        self.local
+            .set_mirroring(settings.mirroring(self.partition.partition));
         let rules = settings.rules(&self.context.config);
         let before = self.local.machine().membership().in_sync.len();
         let was_leading = self.local.machine().is_leading();
@@ -169,6 +173,9 @@ impl Hosted {
 
     /// Writes what was admitted, in one call, and answers whom that satisfies.
     pub(super) fn write(&mut self, now_ms: i64) {
+        if self.local.machine().mirroring().is_some() {
+            self.local.admit_aborts(clock::wall_ms());
+        }
         let effects = self.local.write(now_ms);
         self.act(effects);
         // Also while producers are refused: retention makes no room behind a record that waits.
@@ -233,6 +240,14 @@ impl Hosted {
     }
 
     pub(super) fn delete_records(&mut self, before: Offset) -> Result<Deletion, DeleteError> {
+        let machine = self.local.machine();
+        if machine.is_leading() && machine.is_mirror() {
+            return Err(DeleteError::Mirror);
+        }
+        self.delete_before(before)
+    }
+
+    pub(super) fn delete_before(&mut self, before: Offset) -> Result<Deletion, DeleteError> {
         let m = self.local.machine().membership();
         let (leader, epoch) = (m.leader, m.leader_epoch);
         let deletion = match self.is_tiering() {

@@ -17,7 +17,7 @@ use parking_lot::{Condvar, Mutex};
 use replica::{Answer, Refill};
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
-use super::Deletion;
+use super::{Deletion, MirrorJob};
 use crate::{
     append::{Acks, AppendError, Appended, Origin},
     handle::{DeleteError, Handle},
@@ -76,6 +76,10 @@ pub(crate) enum Job {
     ReleaseRetention {
         partition: TopicPartition,
         below: Offset,
+    },
+    Mirror {
+        partition: TopicPartition,
+        job: MirrorJob,
     },
     /// Answered when the log has every batch that was sent before.
     WriteAdmitted {

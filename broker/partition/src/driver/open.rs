@@ -122,6 +122,7 @@ impl Hosted {
             deadline_ms: None,
             cut: 0,
             uploads: Default::default(),
+            retention_released: model::Offset(0),
         })
     }
 }

@@ -212,6 +212,7 @@ async fn append(replica: &Handle, batch: Bytes, origin: Origin) -> Answer {
             | AppendError::NotEnoughReplicas { .. }
             | AppendError::Timeout
             | AppendError::CutOff
+            | AppendError::Mirror { is_ending: true }
             | AppendError::Storage(_)
             | AppendError::Stopping,
         ) => Answer::Again,

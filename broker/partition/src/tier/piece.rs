@@ -130,7 +130,7 @@ impl Piece {
             if header.next_offset() > limit || (at > 0 && end > read.max_bytes) {
                 break;
             }
-            match header.is_held() {
+            match header.is_held() && read.limit != Limit::Stored {
                 true => run.extend_from_slice(&batch::hide(&header)),
                 false => run.extend_from_slice(rest.get(at..end).unwrap_or_default()),
             }

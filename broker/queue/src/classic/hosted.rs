@@ -378,7 +378,8 @@ impl Hosted {
     pub(super) fn observe(&mut self, context: &Context, now_ms: i64) {
         let stats = host::stats(&self.machine, now_ms);
         let (metrics, oldest) = (&context.metrics, crate::skew::oldest(&self.machine, now_ms));
-        metrics.observe(&self.labels, &stats, oldest, &self.counts);
+        let is_awaited = self.machine.has_waiting_consumer();
+        metrics.observe(&self.labels, &stats, oldest, &self.counts, is_awaited);
         metrics.observe_consumers(&self.labels, &self.machine);
         if let Some(mut spent) = self.spent.take() {
             metrics.spent(Kind::Classic, &mut spent);

@@ -54,6 +54,16 @@ impl RestoredShard {
         self.rebuild.take(&mut self.shard, chunk, is_of_base)
     }
 
+    /// See [`Rebuild::aim`].
+    pub fn aim(&mut self, end: End) {
+        self.rebuild.aim(end);
+    }
+
+    /// See [`Rebuild::finish`]. Further chunks may follow.
+    pub fn arrive(&mut self) -> io::Result<()> {
+        self.rebuild.finish(&mut self.shard)
+    }
+
     /// Makes the shard this broker's copy in a new cluster, in which it has these members. It starts held.
     pub fn seed(mut self, groups: &Groups, members: &[BrokerId]) -> io::Result<()> {
         self.rebuild.finish(&mut self.shard)?;

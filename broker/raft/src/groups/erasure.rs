@@ -37,6 +37,14 @@ impl Groups {
         }
     }
 
+    /// The shards of which this broker has a log or a vote.
+    pub fn stored_shards(&self) -> Vec<model::ShardId> {
+        let groups = self.0.durable.iter().flat_map(|of| of.wal.groups());
+        let stored = groups.filter(|id| self.remains(*id) != Remains::Nothing);
+        let shards = stored.filter_map(|id| id.0.checked_sub(1));
+        shards.map(model::ShardId).collect()
+    }
+
     /// Removes the log, vote and snapshot of a group that does not run here, and the directory that its machine
     /// keeps `beside` them. The group must have committed a membership without this broker.
     ///

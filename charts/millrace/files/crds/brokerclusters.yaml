@@ -238,6 +238,11 @@ spec:
                 maximum: 1000
                 minimum: 1
                 type: integer
+              handOver:
+                description: |-
+                  With true, the cluster closes to its clients and takes a last point for its standby. With false, it serves again: set
+                  that only if no standby has taken over. Absent: the operator changes neither.
+                type: boolean
               image:
                 description: "Image of the brokers. Absent: the operator's own."
                 maxLength: 512
@@ -268,6 +273,20 @@ spec:
                 x-kubernetes-list-map-keys:
                 - name
                 x-kubernetes-list-type: map
+              links:
+                description: "The addresses to which links and shovels may connect. Absent: none."
+                properties:
+                  allow:
+                    description: |-
+                      Host names, *.suffix, IP addresses and networks, each with an optional port. The list must also cover the
+                      addresses that a source advertises. A change needs no restart.
+                    items:
+                      maxLength: 300
+                      pattern: ^[\[\]A-Za-z0-9*._:/-]+$
+                      type: string
+                    maxItems: 128
+                    type: array
+                type: object
               listeners:
                 default:
                   amqp:
@@ -1012,15 +1031,23 @@ spec:
                     type: object
                 type: object
               restore:
-                description: >-
-                  Starts a new cluster from a backup. It can be corrected until the cluster
-                  serves, and may stay afterwards.
+                description: |-
+                  Starts a new cluster from a backup. It can be corrected until the cluster serves, and may stay afterwards.
+                  With follow it makes a standby, also of a cluster that has handed over.
                 properties:
                   backup:
                     description: A named backup.
                     maxLength: 253
                     pattern: ^[a-zA-Z0-9._-]+$
                     type: string
+                  discard:
+                    description: >-
+                      With true, a cluster that has served becomes a standby without a handover. The
+                      data that its own backup lacks are lost.
+                    type: boolean
+                  follow:
+                    description: "With true, the cluster is a standby: it applies each new point until spec.takeOver is set."
+                    type: boolean
                   from:
                     description: The store that is read.
                     properties:
@@ -1102,6 +1129,10 @@ spec:
                 x-kubernetes-validations:
                 - message: give restore.time or restore.backup, not both
                   rule: "!has(self.time) || !has(self.backup)"
+                - message: "a standby follows the newest point: remove restore.time and restore.backup"
+                  rule: "!has(self.follow) || !self.follow || !(has(self.time) || has(self.backup))"
+                - message: restore.discard needs restore.follow
+                  rule: "!has(self.discard) || !self.discard || (has(self.follow) && self.follow)"
               security:
                 description: |-
                   TLS, logins and ACLs for all clients, and an audit log. An empty block secures everything.
@@ -1388,6 +1419,15 @@ spec:
                   rule: >-
                     has(self.class) == has(oldSelf.class) && (!has(self.class) || self.class ==
                     oldSelf.class)
+              takeOver:
+                description: |-
+                  Makes a standby serve, which cannot be undone. Promote waits until the primary has handed over, and loses nothing.
+                  FailOver starts from the newest point, and loses what the primary took later.
+                enum:
+                - Promote
+                - FailOver
+                - null
+                type: string
               template:
                 description: Additions to the brokers' pods and Services.
                 properties:
@@ -3556,6 +3596,18 @@ spec:
             - fieldPath: .backup
               message: backup needs objectStore
               rule: "!has(self.backup) || has(self.objectStore)"
+            - fieldPath: .takeOver
+              message: takeOver is for a standby, which has restore.follow
+              rule: "!has(self.takeOver) || (has(self.restore) && has(self.restore.follow) && self.restore.follow)"
+            - fieldPath: .takeOver
+              message: "takeOver and handOver contradict each other: remove the earlier one"
+              rule: "!has(self.takeOver) || !has(self.handOver) || !self.handOver"
+            - fieldPath: .handOver
+              message: handOver needs backup, which the standby follows
+              rule: "!has(self.handOver) || !self.handOver || has(self.backup)"
+            - fieldPath: .config
+              message: "millrace.links.allow would compete with links.allow: remove it"
+              rule: "!(has(self.links)) || !has(dyn(self).config) || !['millrace.links.allow'].exists(k, optional.of(dyn(self).config)[k].hasValue())"
             - fieldPath: .storage
               message: "storage.reclaim cannot change while the cluster is stopped: start it first"
               rule: "!has(self.stopped) || !self.stopped || self.storage.reclaim == oldSelf.storage.reclaim"
@@ -4048,6 +4100,18 @@ spec:
               restore:
                 description: The outcome of spec.restore.
                 properties:
+                  lagSeconds:
+                    description: >-
+                      The age of a standby's point at observedAt, rounded up. After a fail-over it is
+                      the age at the order.
+                    format: int64
+                    type: integer
+                  observedAt:
+                    description: >-
+                      When the brokers of a standby gave point and lagSeconds. The operator asks
+                      every 30 seconds.
+                    format: date-time
+                    type: string
                   percent:
                     description: The part of all replicas that is on the disks.
                     format: int32
@@ -4055,10 +4119,11 @@ spec:
                   phase:
                     description: |-
                       Preparing and Copying: no client is served. Held: clients are served, and nothing expires.
-                      Ignored: the volumes had data.
+                      Following: a standby applies each new point. Ignored: the volumes had data.
                     enum:
                     - Preparing
                     - Copying
+                    - Following
                     - Held
                     - Finished
                     - Ignored
@@ -4190,6 +4255,15 @@ spec:
               selector:
                 description: Selector of the brokers' pods, for /scale.
                 type: string
+              spentOrder:
+                description: >-
+                  The field of the spec that has changed the cluster's role. It acts again only
+                  after it was removed.
+                enum:
+                - TakeOver
+                - HandOver
+                - null
+                type: string
               stop:
                 description: The effect of spec.stopped. Absent while the cluster runs.
                 properties:
@@ -4270,8 +4344,13 @@ spec:
           message: "storage.size cannot shrink, because Kubernetes cannot shrink a volume: keep at least status.storage.size"
           rule: "!quantity(string(self.spec.storage.size)).isLessThan(quantity(string(oldSelf.spec.storage.size))) || (has(oldSelf.status) && has(oldSelf.status.storage) && !quantity(string(self.spec.storage.size)).isLessThan(quantity(string(oldSelf.status.storage.size))))"
         - fieldPath: .spec.restore
-          message: "restore is only for a new cluster, and cannot change once that serves: create another BrokerCluster, or use a Restore"
-          rule: "!has(self.spec.restore) || (has(oldSelf.spec.restore) && self.spec.restore == oldSelf.spec.restore) || ((has(oldSelf.status) && has(oldSelf.status.restore)) ? oldSelf.status.restore.phase in ['Preparing', 'Copying'] : has(oldSelf.spec.restore))"
+          message: "restore is only for a new cluster, and cannot change once that serves: create another BrokerCluster, or use a Restore. To become a standby, a cluster needs restore.follow, either handOver or restore.discard, and no takeOver"
+          rule: "!has(self.spec.restore) || (has(oldSelf.spec.restore) && self.spec.restore == oldSelf.spec.restore) || ((has(oldSelf.status) && has(oldSelf.status.restore)) ? oldSelf.status.restore.phase in ['Preparing', 'Copying'] : has(oldSelf.spec.restore)) || (has(self.spec.restore.follow) && self.spec.restore.follow && !has(self.spec.takeOver) && ((has(self.spec.handOver) && self.spec.handOver) || (has(self.spec.restore.discard) && self.spec.restore.discard)))"
+        - fieldPath: .spec.restore
+          message: "a standby needs restore: set takeOver first, and remove both once the cluster has taken over"
+          rule: >-
+            has(self.spec.restore) || !has(oldSelf.spec.restore) || !has(oldSelf.status) ||
+            !has(oldSelf.status.restore) || oldSelf.status.restore.phase != 'Following'
     served: true
     storage: false
     subresources:
@@ -4464,6 +4543,8 @@ spec:
                 maximum: 1000
                 minimum: 1
                 type: integer
+              handOver:
+                type: boolean
               image:
                 maxLength: 512
                 minLength: 1
@@ -4490,6 +4571,16 @@ spec:
                 x-kubernetes-list-map-keys:
                 - name
                 x-kubernetes-list-type: map
+              links:
+                properties:
+                  allow:
+                    items:
+                      maxLength: 300
+                      pattern: ^[\[\]A-Za-z0-9*._:/-]+$
+                      type: string
+                    maxItems: 128
+                    type: array
+                type: object
               listeners:
                 default:
                   amqp:
@@ -5020,6 +5111,10 @@ spec:
                     maxLength: 253
                     pattern: ^[a-zA-Z0-9._-]+$
                     type: string
+                  discard:
+                    type: boolean
+                  follow:
+                    type: boolean
                   from:
                     properties:
                       caSecretName:
@@ -5083,6 +5178,10 @@ spec:
                 x-kubernetes-validations:
                 - message: give restore.time or restore.backup, not both
                   rule: "!has(self.time) || !has(self.backup)"
+                - message: "a standby follows the newest point: remove restore.time and restore.backup"
+                  rule: "!has(self.follow) || !self.follow || !(has(self.time) || has(self.backup))"
+                - message: restore.discard needs restore.follow
+                  rule: "!has(self.discard) || !self.discard || (has(self.follow) && self.follow)"
               security:
                 properties:
                   certificate:
@@ -5309,6 +5408,12 @@ spec:
                   rule: >-
                     has(self.class) == has(oldSelf.class) && (!has(self.class) || self.class ==
                     oldSelf.class)
+              takeOver:
+                enum:
+                - Promote
+                - FailOver
+                - null
+                type: string
               template:
                 properties:
                   brokersService:
@@ -6497,6 +6602,18 @@ spec:
             - fieldPath: .backup
               message: backup needs objectStore
               rule: "!has(self.backup) || has(self.objectStore)"
+            - fieldPath: .takeOver
+              message: takeOver is for a standby, which has restore.follow
+              rule: "!has(self.takeOver) || (has(self.restore) && has(self.restore.follow) && self.restore.follow)"
+            - fieldPath: .takeOver
+              message: "takeOver and handOver contradict each other: remove the earlier one"
+              rule: "!has(self.takeOver) || !has(self.handOver) || !self.handOver"
+            - fieldPath: .handOver
+              message: handOver needs backup, which the standby follows
+              rule: "!has(self.handOver) || !self.handOver || has(self.backup)"
+            - fieldPath: .config
+              message: "millrace.links.allow would compete with links.allow: remove it"
+              rule: "!(has(self.links)) || !has(dyn(self).config) || !['millrace.links.allow'].exists(k, optional.of(dyn(self).config)[k].hasValue())"
             - fieldPath: .storage
               message: "storage.reclaim cannot change while the cluster is stopped: start it first"
               rule: "!has(self.stopped) || !self.stopped || self.storage.reclaim == oldSelf.storage.reclaim"
@@ -6870,6 +6987,12 @@ spec:
                 type: integer
               restore:
                 properties:
+                  lagSeconds:
+                    format: int64
+                    type: integer
+                  observedAt:
+                    format: date-time
+                    type: string
                   percent:
                     format: int32
                     type: integer
@@ -6877,6 +7000,7 @@ spec:
                     enum:
                     - Preparing
                     - Copying
+                    - Following
                     - Held
                     - Finished
                     - Ignored
@@ -6977,6 +7101,12 @@ spec:
                 type: object
               selector:
                 type: string
+              spentOrder:
+                enum:
+                - TakeOver
+                - HandOver
+                - null
+                type: string
               stop:
                 properties:
                   phase:
@@ -7041,8 +7171,13 @@ spec:
           message: "storage.size cannot shrink, because Kubernetes cannot shrink a volume: keep at least status.storage.size"
           rule: "!quantity(string(self.spec.storage.size)).isLessThan(quantity(string(oldSelf.spec.storage.size))) || (has(oldSelf.status) && has(oldSelf.status.storage) && !quantity(string(self.spec.storage.size)).isLessThan(quantity(string(oldSelf.status.storage.size))))"
         - fieldPath: .spec.restore
-          message: "restore is only for a new cluster, and cannot change once that serves: create another BrokerCluster, or use a Restore"
-          rule: "!has(self.spec.restore) || (has(oldSelf.spec.restore) && self.spec.restore == oldSelf.spec.restore) || ((has(oldSelf.status) && has(oldSelf.status.restore)) ? oldSelf.status.restore.phase in ['Preparing', 'Copying'] : has(oldSelf.spec.restore))"
+          message: "restore is only for a new cluster, and cannot change once that serves: create another BrokerCluster, or use a Restore. To become a standby, a cluster needs restore.follow, either handOver or restore.discard, and no takeOver"
+          rule: "!has(self.spec.restore) || (has(oldSelf.spec.restore) && self.spec.restore == oldSelf.spec.restore) || ((has(oldSelf.status) && has(oldSelf.status.restore)) ? oldSelf.status.restore.phase in ['Preparing', 'Copying'] : has(oldSelf.spec.restore)) || (has(self.spec.restore.follow) && self.spec.restore.follow && !has(self.spec.takeOver) && ((has(self.spec.handOver) && self.spec.handOver) || (has(self.spec.restore.discard) && self.spec.restore.discard)))"
+        - fieldPath: .spec.restore
+          message: "a standby needs restore: set takeOver first, and remove both once the cluster has taken over"
+          rule: >-
+            has(self.spec.restore) || !has(oldSelf.spec.restore) || !has(oldSelf.status) ||
+            !has(oldSelf.status.restore) || oldSelf.status.restore.phase != 'Following'
     served: true
     storage: true
     subresources:

@@ -2,6 +2,7 @@
 
 mod cluster;
 mod job;
+mod standby;
 
 use anyhow::Result;
 use api::admin::{ClusterRestore, RestoreJob, RestoreKind, RestorePhase};
@@ -10,7 +11,7 @@ use clap::Subcommand;
 use serde::Serialize;
 
 use super::Target;
-use crate::output::{Format, counted, data, done, note, section};
+use crate::output::{Consent, Format, counted, data, done, note, section};
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
@@ -43,6 +44,12 @@ enum Verb {
     Cluster(cluster::Args),
     /// End the hold of a restored cluster, so that retention and TTLs apply again
     Finish,
+    /// Start a standby at the final point of its primary, which must have handed over
+    Promote,
+    /// Start a standby at the newest point that it can read; later writes of the primary are lost
+    FailOver(Consent),
+    /// Close the primary to its clients, and take the final point for its standby
+    HandOver(standby::HandOver),
 }
 
 /// The flags that choose a point.
@@ -116,6 +123,9 @@ pub(crate) async fn run(Args { target, verb }: Args) -> Result<()> {
         Verb::Cancel { id } => job::report(format, &target.admin()?.cancel_restore(&id).await?),
         Verb::Cluster(args) => args.run(format).await,
         Verb::Finish => finish(&target.admin()?, format).await,
+        Verb::Promote => standby::promote(&target.admin()?, format).await,
+        Verb::FailOver(consent) => standby::fail_over(&target.admin()?, format, consent).await,
+        Verb::HandOver(args) => args.run(&target.admin()?, format).await,
     }
 }
 
@@ -133,7 +143,7 @@ async fn finish(admin: &Admin, format: Format) -> Result<()> {
 async fn status(admin: &Admin, format: Format) -> Result<()> {
     let cluster = admin.cluster_restore().await?;
     let jobs = match cluster.phase {
-        RestorePhase::Preparing | RestorePhase::Copying => Vec::new(),
+        RestorePhase::Preparing | RestorePhase::Copying | RestorePhase::Following => Vec::new(),
         _ => admin.restores().await?,
     };
     let source = SourceUse::of(admin, &cluster).await?;

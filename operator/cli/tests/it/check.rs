@@ -380,6 +380,19 @@ fn a_restore_into_a_declared_topic_gets_a_warning() {
 }
 
 #[test]
+fn a_link_is_judged_by_the_rules_of_the_brokers() {
+    let link = |pattern: &str| {
+        let spec =
+            format!("kafka: {{bootstrap: ['old:9092'], topics: {{include: ['{pattern}']}}}}");
+        piped(resource("Link", "old", &spec))
+    };
+    assert_eq!(link("orders.*").0, 0);
+    let (code, text) = link("^orders$");
+    assert_ne!(code, 0);
+    assert!(text.contains("no regular expression"), "{text}");
+}
+
+#[test]
 fn the_proxy_keys_are_judged_by_the_listeners_on_kubernetes() {
     let secured = "  security: {}\n  listeners: {external: [{name: office, type: LoadBalancer, kafka: {port: 9095}}]}\n";
     for (listeners, sources, fault) in [

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 /// Crates of the workspace and those of the workspace they may use. A new arrow is a decision:
 /// ARCHITECTURE.md says what each one is for.
-const ARROWS: [(&str, &[&str]); 45] = [
+const ARROWS: [(&str, &[&str]); 48] = [
     ("model", &[]),
     ("kafka-wire", &[]),
     ("amqp-wire", &[]),
@@ -246,6 +246,7 @@ const ARROWS: [(&str, &[&str]); 45] = [
             "broker-queue",
             "broker-queue-store",
             "broker-runtime",
+            "broker-shovel",
             "machine",
             "model",
         ],
@@ -277,6 +278,7 @@ const ARROWS: [(&str, &[&str]); 45] = [
             "broker-dead-letters",
             "broker-metadata",
             "broker-net",
+            "broker-outbound",
             "broker-partition",
             "broker-peer",
             "broker-queue",
@@ -308,7 +310,9 @@ const ARROWS: [(&str, &[&str]); 45] = [
             "broker-kafka",
             "broker-management",
             "broker-metadata",
+            "broker-mirror",
             "broker-net",
+            "broker-outbound",
             "broker-partition",
             "broker-peer",
             "broker-queue",
@@ -318,6 +322,7 @@ const ARROWS: [(&str, &[&str]); 45] = [
             "broker-registry",
             "broker-runtime",
             "broker-share",
+            "broker-shovel",
             "broker-stats",
             "commitlog",
             "machine",
@@ -389,6 +394,53 @@ const ARROWS: [(&str, &[&str]); 45] = [
             "machine",
         ],
     ),
+    (
+        "broker-outbound",
+        &[
+            "api",
+            "broker-metadata",
+            "broker-peer",
+            "broker-runtime",
+            "durable",
+            "machine",
+            "model",
+        ],
+    ),
+    (
+        "broker-mirror",
+        &[
+            "api",
+            "broker-auth",
+            "broker-config",
+            "broker-contract",
+            "broker-coordinator",
+            "broker-coordinator-machine",
+            "broker-metadata",
+            "broker-outbound",
+            "broker-partition",
+            "broker-peer",
+            "broker-runtime",
+            "kafka-wire",
+            "machine",
+            "model",
+        ],
+    ),
+    (
+        "broker-shovel",
+        &[
+            "amqp-wire",
+            "api",
+            "broker-auth",
+            "broker-metadata",
+            "broker-outbound",
+            "broker-peer",
+            "broker-queue",
+            "broker-queue-store",
+            "broker-runtime",
+            "machine",
+            "model",
+        ],
+    ),
     ("operator", &["crds", "api"]),
     ("operator-migrate", &["api", "crds", "operator"]),
     (
@@ -412,7 +464,7 @@ const ARROWS: [(&str, &[&str]); 45] = [
 ];
 
 /// Crates that a crate of ours must not reach, directly or through anything else.
-const ABSENT: [(&str, &[&str]); 22] = [
+const ABSENT: [(&str, &[&str]); 23] = [
     ("model", &["tokio", "kube", "openraft"]),
     ("kafka-wire", &["tokio", "kube", "openraft"]),
     ("amqp-wire", &["tokio", "kube", "openraft"]),
@@ -432,6 +484,8 @@ const ABSENT: [(&str, &[&str]); 22] = [
     ("broker-net", &["machine", "broker-config"]),
     ("broker-peer", &["machine", "broker-config"]),
     ("broker-raft", &["machine", "broker-config"]),
+    // Kafka code never reaches the queues.
+    ("broker-mirror", &["broker-queue"]),
     // Only the management API uses another front.
     (
         "broker-kafka",

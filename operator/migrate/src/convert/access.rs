@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::collected::Collected;
 use super::resource::Resource;
 use super::stated::copy;
-use super::{fields, remainder, topology, users};
+use super::{fields, remainder, shovels, topology, users};
 use operator::local::manifest::Problem;
 
 /// The keys of a Secret that the operator reads.
@@ -110,7 +110,13 @@ pub(super) fn secret(all: &mut Collected<'_>, resource: &Resource) -> Result<(),
         }
         all.secrets.insert(key, credentials);
     }
-    let text = "a Secret is read only for the credentials of a User; it is not in the output";
+    for (name, _) in shovels::SECRET_KEYS {
+        if let Some(uris) = read(name)? {
+            let key = (resource.key(all, &resource.metadata()?.name), name);
+            all.uris.entry(key).or_insert(uris);
+        }
+    }
+    let text = "a Secret is read only for credentials and URIs; it is not in the output";
     all.remarks.push(origin.note("", text));
     Ok(())
 }

@@ -37,6 +37,8 @@ pub(super) struct Collected<'a> {
     pub(super) plain_vhosts: Vec<(Origin, Cluster, String)>,
     pub(super) default_queue_types: BTreeMap<(Cluster, String), QueueKind>,
     pub(super) secrets: BTreeMap<ObjectKey, Credentials>,
+    /// The URIs of shovels and upstreams, by their Secret and its key.
+    pub(super) uris: BTreeMap<(ObjectKey, &'static str), String>,
     /// The name in the brokers of each `User` resource.
     pub(super) usernames: BTreeMap<ObjectKey, String>,
     /// Keys of labels and annotations that were not copied.
@@ -61,6 +63,7 @@ impl<'a> Collected<'a> {
             plain_vhosts: Vec::new(),
             default_queue_types: BTreeMap::new(),
             secrets: BTreeMap::new(),
+            uris: BTreeMap::new(),
             usernames: BTreeMap::new(),
             dropped_marks: BTreeSet::new(),
             uses_default_cluster: false,

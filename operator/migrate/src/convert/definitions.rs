@@ -10,7 +10,7 @@ use super::super::remark::{Origin, in_vhost};
 use super::collected::Collected;
 use super::resource::Resource;
 use super::routing::{self, Declaration};
-use super::{fields, foreign, remainder};
+use super::{fields, remainder, shovels};
 use operator::local::manifest::Problem;
 
 const VHOST_BYTES_MAX: usize = 255;
@@ -247,9 +247,6 @@ impl Item<'_> {
     ) {
         let text = |field| self.value[field].as_str().unwrap_or_default();
         match (list, text("component")) {
-            ("parameters", "shovel" | "federation-upstream" | "federation-upstream-set") => {
-                return all.remarks.push(origin.left_out("", foreign::NO_SHOVELS));
-            }
             ("global_parameters", _) if text("name") == "internal_cluster_id" => {
                 let text = "it identifies the old cluster, and is not needed here";
                 return all.remarks.push(origin.note("", text));
@@ -264,7 +261,13 @@ impl Item<'_> {
         if let Some(vhost) = vhost {
             value["vhost"] = vhost.into();
         }
-        remainder::add(all, origin, self.envelope.cluster.clone(), list, value);
+        let cluster = self.envelope.cluster.clone();
+        match (list, text("component")) {
+            ("parameters", "shovel" | "federation-upstream") => {
+                shovels::add(all, origin, cluster, value);
+            }
+            _ => remainder::add(all, origin, cluster, list, value),
+        }
     }
 }
 

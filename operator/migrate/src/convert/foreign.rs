@@ -4,15 +4,12 @@ use super::super::Remark;
 use super::resource::Resource;
 use super::{RABBITMQ, STRIMZI};
 
-pub(super) const NO_SHOVELS: &str = "there are no shovels and no federation; run a shovel on a RabbitMQ, with this cluster at its other end";
-
 pub(super) fn remark(resource: &Resource) -> Remark {
     let advice = match resource.kind() {
         (STRIMZI, "KafkaRebalance") => "the brokers rebalance by themselves; remove it",
         (STRIMZI, "KafkaConnect" | "KafkaConnector" | "KafkaMirrorMaker2" | "KafkaBridge") => {
             "it runs a Kafka client; keep it under Strimzi and set its bootstrap servers to the new cluster"
         }
-        (RABBITMQ, "Shovel" | "Federation") => NO_SHOVELS,
         (RABBITMQ, "SuperStream") => {
             "there are no super streams; write a Topic with as many partitions, and a Queue of type Stream with the argument x-topic"
         }

@@ -23,13 +23,17 @@ use super::{pod, rabbitmq_keys, rabbitmq_logins};
 /// The kind of the document that stands for a file `*.conf`.
 pub(super) const FILE_KIND: &str = "rabbitmq.conf";
 const ADDITIONAL: &str = "spec.rabbitmq.additionalConfig";
-const BUILT_IN_PLUGINS: [&str; 6] = [
+const BUILT_IN_PLUGINS: [&str; 10] = [
     "rabbitmq_auth_backend_oauth2",
     "rabbitmq_auth_mechanism_ssl",
     "rabbitmq_consistent_hash_exchange",
+    "rabbitmq_federation",
+    "rabbitmq_federation_management",
     "rabbitmq_management",
     "rabbitmq_peer_discovery_k8s",
     "rabbitmq_prometheus",
+    "rabbitmq_shovel",
+    "rabbitmq_shovel_management",
 ];
 
 const SHAPES: [(&str, Shape); 8] = [

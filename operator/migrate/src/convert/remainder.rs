@@ -50,15 +50,10 @@ pub(super) fn check_policy(
     of: &Arguments,
     is_operators: bool,
 ) {
-    for key in of.keys() {
-        let reason = match key.as_str() {
-            "ha-mode" if is_operators => {
-                "classic queues are not mirrored here; give the queues that it matches the type Quorum"
-            }
-            "federation-upstream" | "federation-upstream-set" => super::foreign::NO_SHOVELS,
-            _ => continue,
-        };
-        let remark = origin.left_out(&format!("{field}.{key}"), reason);
+    if is_operators && of.contains_key("ha-mode") {
+        let reason =
+            "classic queues are not mirrored here; give the queues that it matches the type Quorum";
+        let remark = origin.left_out(&format!("{field}.ha-mode"), reason);
         all.remarks.push(remark);
     }
 }

@@ -43,7 +43,7 @@ fn every_object_without_a_counterpart_is_listed() {
         |version, kind| json!({"apiVersion": version, "kind": kind, "metadata": {"name": "a"}});
     let output = converted(&[
         object("kafka.strimzi.io/v1", "KafkaRebalance"),
-        object("rabbitmq.com/v1beta1", "Shovel"),
+        object("rabbitmq.com/v1beta1", "SuperStream"),
         object("rabbitmq.com/v1beta1", "Queu"),
         object("apps/v1", "Deployment"),
     ]);
@@ -51,7 +51,7 @@ fn every_object_without_a_counterpart_is_listed() {
         &output,
         &[
             "in:1: left out: KafkaRebalance 'a': the brokers rebalance by themselves",
-            "in:2: left out: Shovel 'a': there are no shovels",
+            "in:2: left out: SuperStream 'a': there are no super streams",
             "in:3: left out: Queu 'a': this kind has no counterpart",
             "in:4: note: Deployment 'a': apps/v1 needs no conversion",
         ],

@@ -14,6 +14,7 @@ fn seen(phase: admin::RestorePhase, problem: Option<&str>) -> ClusterRestore {
         point: None,
         bytes_done: 10,
         bytes_total: 30,
+        lag_seconds: None,
     }
 }
 
@@ -66,7 +67,7 @@ fn fate(before: &Value, after: &Value, restore: ClusterRestore) -> &'static str 
 
 #[test]
 fn a_restoring_broker_restarts_only_for_a_correction() {
-    use admin::RestorePhase::{Copying, Held};
+    use admin::RestorePhase::{Copying, Following, Held};
     let spec =
         |url: &str, image: &str| json!({ "image": image, "restore": { "from": { "url": url } } });
     let before = spec("s3://a", "old");
@@ -81,6 +82,8 @@ fn a_restoring_broker_restarts_only_for_a_correction() {
             "restarts at once",
         ),
         ("s3://b", "old", Copying, None, "restarts at once"),
+        ("s3://a", "old", Following, None, "stays"),
+        ("s3://a", "new", Following, None, "restarts at once"),
         ("s3://b", "old", Held, None, "needs a permit"),
     ] {
         let found = fate(&before, &spec(url, image), seen(phase, problem));
@@ -127,4 +130,18 @@ fn an_image_that_would_start_empty_fails_in_the_init_container_and_is_named() {
     );
     assert_eq!(cause(waiting, 137), None);
     assert_eq!(cause(json!({ "terminated": { "exitCode": 0 } }), 2), None);
+}
+
+#[test]
+fn the_lag_of_a_standby_is_rounded_up_and_rewritten_rarely() {
+    let at = |before, lag, second| {
+        let mut seen = seen(admin::RestorePhase::Following, None);
+        seen.lag_seconds = Some(lag);
+        let now = Timestamp::from_second(second).unwrap();
+        steadied(before, status(&seen).unwrap(), now)
+    };
+    let first = at(None, 1.2, 100);
+    assert_eq!(first.lag_seconds, Some(2));
+    assert_eq!(at(Some(first.clone()), 9.0, 119), first);
+    assert_eq!(at(Some(first), 9.0, 120).lag_seconds, Some(9));
 }

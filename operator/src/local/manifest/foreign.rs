@@ -38,8 +38,8 @@ pub(super) fn describe(document: &Document) -> Problem {
     let group = api_version.split('/').next().unwrap_or_default();
     let known = COUNTERPARTS.iter().find(|c| c.0 == group && c.1 == kind);
     let counterpart = known.map_or(kind.as_str(), |c| c.2);
-    // Tools for volumes and databases have these kinds too.
-    let is_namesake = matches!(counterpart, "Backup" | "Restore");
+    // Tools for volumes, databases and service meshes have these kinds too.
+    let is_namesake = matches!(counterpart, "Backup" | "Restore" | "Link");
     if super::resource::KINDS.contains(&counterpart) && !is_namesake {
         let (group, version) = (crds::GROUP, crds::VERSION);
         text += &format!("; its counterpart here is {counterpart} of {group}/{version}");

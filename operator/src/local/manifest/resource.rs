@@ -9,6 +9,7 @@ use crds::cluster_ref::ClusterRef;
 use crds::consumer_group::ConsumerGroup;
 use crds::event_contract::EventContract;
 use crds::exchange::Exchange;
+use crds::link::Link;
 use crds::queue::Queue;
 use crds::restore::Restore;
 use crds::schema::Schema;
@@ -19,7 +20,7 @@ use serde::de::DeserializeOwned;
 use super::{Document, Located, Problem, metadata};
 use crate::tenancy::{Footprint as _, Use};
 
-pub(super) const KINDS: [&str; 10] = [
+pub(super) const KINDS: [&str; 11] = [
     "BrokerCluster",
     "Topic",
     "Queue",
@@ -30,6 +31,7 @@ pub(super) const KINDS: [&str; 10] = [
     "EventContract",
     "Backup",
     "Restore",
+    "Link",
 ];
 /// Memory of one resource as JSON. An API server stores at most 1.5 MiB of text.
 const RESOURCE_BYTES_MAX: usize = 16 << 20;
@@ -45,6 +47,7 @@ pub(super) enum Resource {
     Contract(Box<Located<EventContract>>),
     Backup(Box<Located<Backup>>),
     Restore(Box<Located<Restore>>),
+    Link(Box<Located<Link>>),
 }
 
 impl Resource {
@@ -60,12 +63,13 @@ impl Resource {
             Self::Contract(located) => &located.document,
             Self::Backup(located) => &located.document,
             Self::Restore(located) => &located.document,
+            Self::Link(located) => &located.document,
         }
     }
 
     pub(super) fn uses(&self) -> Vec<Use> {
         match self {
-            Self::Cluster(_) | Self::Backup(_) => Vec::new(),
+            Self::Cluster(_) | Self::Backup(_) | Self::Link(_) => Vec::new(),
             Self::Topic(located) => located.resource.uses(),
             Self::Queue(located) => located.resource.uses(),
             Self::Exchange(located) => located.resource.uses(),
@@ -95,6 +99,7 @@ impl Resource {
             Self::Contract(located) => Some(&located.resource.spec.cluster_ref),
             Self::Backup(located) => Some(&located.resource.spec.cluster_ref),
             Self::Restore(located) => Some(&located.resource.spec.cluster_ref),
+            Self::Link(located) => Some(&located.resource.spec.cluster_ref),
         }
     }
 }
@@ -148,6 +153,7 @@ impl Judge {
             "EventContract" => self.admit(document).map(Resource::Contract),
             "Backup" => self.admit(document).map(Resource::Backup),
             "Restore" => self.admit(document).map(Resource::Restore),
+            "Link" => self.admit(document).map(Resource::Link),
             _ => {
                 let (group, kinds) = (crds::GROUP, KINDS.join(", "));
                 refuse(

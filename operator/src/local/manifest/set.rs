@@ -6,6 +6,7 @@ use crds::broker_cluster::BrokerCluster;
 use crds::consumer_group::ConsumerGroup;
 use crds::event_contract::EventContract;
 use crds::exchange::Exchange;
+use crds::link::Link;
 use crds::queue::Queue;
 use crds::restore::Restore;
 use crds::schema::Schema;
@@ -37,6 +38,7 @@ pub(super) fn judge(resources: Vec<Resource>, problems: &mut Vec<Problem>) -> Ma
             Resource::Contract(located) => set.contract(*located),
             Resource::Backup(located) => set.backup(*located),
             Resource::Restore(located) => set.restore(*located),
+            Resource::Link(located) => set.link(*located),
         }
     }
     set.check_references();
@@ -45,6 +47,10 @@ pub(super) fn judge(resources: Vec<Resource>, problems: &mut Vec<Problem>) -> Ma
     set.doubt_contracts();
     set.problems.extend(set.manifests.without_store());
     set.doubt_restores();
+    set.problems
+        .extend(set.manifests.links_of_other_namespaces());
+    let unallowed = set.manifests.links_without_addresses();
+    set.manifests.doubtful.extend(unallowed);
     set.manifests.doubtful.extend(foreign);
     problems.append(&mut set.problems);
     set.manifests
@@ -244,6 +250,11 @@ impl Builder {
     fn restore(&mut self, located: Located<Restore>) {
         self.reference(&located.resource.spec.cluster_ref.name, &located.document);
         self.manifests.restores.push(located);
+    }
+
+    fn link(&mut self, located: Located<Link>) {
+        self.reference(&located.resource.spec.cluster_ref.name, &located.document);
+        self.manifests.links.push(located);
     }
 
     fn check_users(&mut self) {

@@ -28,6 +28,7 @@ fn series_follow_their_resources_and_end_with_them() {
         contracts: Watched::new().0,
         backups: Watched::new().0,
         restores: Watched::new().0,
+        links: Watched::new().0,
         groups,
     }));
     let series = || -> Vec<String> {
@@ -111,6 +112,7 @@ fn an_objective_from_another_namespace_counts_where_the_cluster_allows_it() {
             contracts: Watched::new().0,
             backups: Watched::new().0,
             restores: Watched::new().0,
+            links: Watched::new().0,
             groups,
         }));
         let mut text = String::new();

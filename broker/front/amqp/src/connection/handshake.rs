@@ -6,7 +6,7 @@ use std::time::Duration;
 use amqp_wire::session::{Closed, Config, Event, Session as Wire};
 use amqp_wire::{Exception, ReplyCode};
 use broker_auth::{Login, Origin};
-use broker_net::PendingLogin;
+use broker_net::{PendingLogin, Stream};
 use tokio::net::TcpStream;
 
 use super::clock::Clock;
@@ -14,6 +14,13 @@ use super::socket::{Read, Socket};
 use crate::Front;
 use crate::access::Access;
 use crate::topology::Client;
+
+/// A connection before its handshake.
+pub(crate) enum Arrival {
+    Socket(TcpStream),
+    /// The broker knows the user already.
+    InProcess(Box<(Stream, Login)>),
+}
 
 /// A connection that is open.
 pub(super) struct Opened {
@@ -44,13 +51,19 @@ pub(super) fn wire_config(front: &Front) -> Config {
 
 /// `None`: the client was refused, or left.
 pub(super) async fn shake(
-    stream: TcpStream,
+    arrival: Arrival,
     origin: Origin,
     pending: Option<&PendingLogin>,
     front: Arc<Front>,
     clock: &Clock,
 ) -> std::io::Result<Option<Opened>> {
-    let stream = origin.listener.transport.open(stream).await;
+    let (stream, mut known) = match arrival {
+        Arrival::Socket(stream) => (origin.listener.transport.open(stream).await, None),
+        Arrival::InProcess(both) => {
+            let (stream, login) = *both;
+            (Ok(stream), Some(login))
+        }
+    };
     let stream = stream.inspect_err(|error| front.security.handshake_failed(&origin, error))?;
     let (peer, local, certificate) = (origin.address, stream.local, stream.certificate());
     let mut socket = Socket::new(stream);
@@ -70,7 +83,10 @@ pub(super) async fn shake(
         while let Some(event) = wire.receive(&mut socket.input) {
             match event {
                 Event::Login(_) | Event::ExternalLogin => {
-                    login = log_in(&front, &origin, &event, certificate.as_ref()).await;
+                    login = match known.take() {
+                        None => log_in(&front, &origin, &event, certificate.as_ref()).await,
+                        known => known,
+                    };
                     if login.is_some() {
                         pending.inspect(|pending| pending.finish());
                         wire.accept_login();

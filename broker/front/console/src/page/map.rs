@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, HashMap};
 
 use machine::access::acl::Operation;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::trouble::Troubles;
-use super::{group, topic};
+use super::{group, link, topic};
 use crate::flow::fold::{Node, fold};
 use crate::flow::{self, Edge, Way};
 use crate::object::{Kind, Object};
@@ -18,6 +18,9 @@ use crate::visit::Visit;
 const NODES_MAX: usize = 150;
 /// The browser's layout gets slow with more.
 const EDGES_MAX: usize = 400;
+/// Of the links, and of the lines that leave them.
+const LINKS_MAX: usize = 20;
+const LINK_EDGES_MAX: usize = 150;
 const STEPS: usize = 2;
 
 pub(super) fn show(visit: &Visit) -> Result<Page> {
@@ -45,12 +48,17 @@ pub(super) fn show(visit: &Visit) -> Result<Page> {
     objects.retain(matches);
     edges.retain(|edge| matches(&edge.from) || matches(&edge.to));
     let is_table = visit.query.text("view") == "table";
+    let mut links = link::active(visit);
+    if centre.is_some() || !wanted.is_empty() {
+        let ends = || edges.iter().flat_map(|edge| [&edge.from, &edge.to]);
+        links.retain(|of| objects.iter().chain(ends()).any(link::feeds(of)));
+    }
     let content = if is_table {
         table(visit, &edges).into()
-    } else if objects.is_empty() && edges.is_empty() {
+    } else if objects.is_empty() && edges.is_empty() && links.is_empty() {
         Block::Empty("There is nothing to draw. Exchanges, queues, topics and groups appear here with the ways between them.".into())
     } else {
-        drawing(visit, objects, &edges, centre)
+        drawing(visit, objects, &edges, centre, &links)
     };
     let lead = match centre {
         Some(centre) => line![
@@ -92,6 +100,7 @@ pub(super) fn drawing<'a>(
     mut objects: Vec<Object<'a>>,
     edges: &[Edge<'a>],
     centre: Option<Object<'a>>,
+    links: &[api::admin::Link],
 ) -> Block {
     objects.extend(edges.iter().flat_map(|edge| [edge.from, edge.to]));
     objects.sort();
@@ -108,6 +117,7 @@ pub(super) fn drawing<'a>(
     let lines = lines
         .iter()
         .map(|((from, to, way), per_second)| json!([from, to, way.name(), per_second.map(rate)]));
+    let (link_nodes, link_lines) = sources(links, &nodes);
     let troubles = Troubles::new(visit);
     let nodes = nodes.iter().map(|Node { object, members }| {
         let (label, detail, link) = match members.len() {
@@ -126,11 +136,7 @@ pub(super) fn drawing<'a>(
             .iter()
             .filter_map(|member| troubles.of(*member))
             .min();
-        let trouble = worst.map(|(tone, text)| match tone {
-            Tone::Bad => ["bad", text],
-            Tone::Warning => ["warning", text],
-            Tone::Info | Tone::Good => ["info", text],
-        });
+        let trouble = worst.map(|(tone, text)| [class(tone), text]);
         json!([
             object.kind.name(),
             api::escape::line(&label),
@@ -140,9 +146,33 @@ pub(super) fn drawing<'a>(
             trouble
         ])
     });
-    Block::Map(
-        json!({"nodes": nodes.collect::<Vec<_>>(), "edges": lines.collect::<Vec<_>>()}).to_string(),
-    )
+    let nodes: Vec<_> = nodes.chain(link_nodes).collect();
+    let lines: Vec<_> = lines.chain(link_lines).collect();
+    Block::Map(json!({"nodes": nodes, "edges": lines}).to_string())
+}
+
+/// The nodes of `links`, which follow `nodes`, and their lines.
+fn sources(links: &[api::admin::Link], nodes: &[Node<'_>]) -> (Vec<Value>, Vec<Value>) {
+    let (mut added, mut lines) = (Vec::new(), Vec::new());
+    for (number, of) in (nodes.len()..).zip(links.iter().take(LINKS_MAX)) {
+        let (feeds, fed) = (link::feeds(of), nodes.iter().enumerate());
+        let fed = fed.filter(|(_, node)| node.members.iter().any(&feeds));
+        let fed = fed.take(LINK_EDGES_MAX.saturating_sub(lines.len()));
+        lines.extend(fed.map(|(to, _)| json!([number, to, "link", null])));
+        let (tone, state) = (link::tone(of.status.state), link::label(of.status.state));
+        let trouble = (tone != Tone::Good).then(|| [class(tone), state.as_str()]);
+        let (lag, page) = (link::lag(of), link::page(of).to_string());
+        added.push(json!(["link", of.name, lag, page, false, trouble]));
+    }
+    (added, lines)
+}
+
+fn class(tone: Tone) -> &'static str {
+    match tone {
+        Tone::Bad => "bad",
+        Tone::Warning => "warning",
+        Tone::Info | Tone::Good => "info",
+    }
 }
 
 /// The depth, lag or rate of an object, in a few words.

@@ -77,6 +77,7 @@ pub(super) fn show(visit: &Visit) -> Result<Page> {
             vec![exchange],
             &edges.collect::<Vec<_>>(),
             Some(exchange),
+            &[],
         )))
         .card(
             (!trace.checks.is_empty())

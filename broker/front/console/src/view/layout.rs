@@ -67,6 +67,7 @@ const NAVIGATION: [(&str, &[Entry]); 4] = [
                 "M3 3h14v6H3zM3 11h14v6H3zM6 6h1M6 14h1",
             ),
             ("backups", "Backups", "M2 4h16v4H2zM4 8v8h12V8M8 11h4"),
+            ("links", "Links", "M2 10h9M8 7l3 3-3 3M13 4h5v12h-5"),
             (
                 "connections",
                 "Connections",

@@ -136,11 +136,14 @@ impl Watched {
     }
 
     /// Drops the batches, and still tells how far the partition has come.
-    fn show_status(&mut self) {
+    fn show_status(&mut self, limit: Limit) {
         if let (Some((replica, _)), Ok(data)) = (&self.replica, &mut self.outcome) {
             let status = replica.status();
             data.clear();
-            data.high_watermark = status.readable_end;
+            data.high_watermark = match limit {
+                Limit::Stored => status.high_watermark,
+                _ => status.readable_end,
+            };
             data.last_stable_offset = status.last_stable_offset;
             data.log_start = status.log_start;
         }
@@ -153,7 +156,7 @@ impl Watched {
             return true;
         };
         if (room == 0 && !first) || self.preferred.is_some() {
-            self.show_status();
+            self.show_status(terms.limit);
             return true;
         }
         let max_bytes = self.read.max_bytes.min(room);
@@ -174,7 +177,7 @@ impl Watched {
         };
         if matches!(read, Err(ReadError::Loading)) {
             // The replica's progress wakes the poll when the block has arrived.
-            self.show_status();
+            self.show_status(terms.limit);
             return true;
         }
         self.outcome = read.map_err(|error| Failed {

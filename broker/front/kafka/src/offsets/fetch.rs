@@ -142,6 +142,9 @@ async fn commit_start(
     request: &OffsetFetchRequestGroup,
 ) -> Result<(), Unavailable> {
     let (groups, group) = (&call.front.groups, &request.group_id);
+    if request.topics.is_some() {
+        groups.refresh_copied_offsets(image, group).await;
+    }
     let declared = groups.start_of(group);
     for asked in request.topics.iter().flatten() {
         let Ok(found) = topic(image, call.version, &asked.name, asked.topic_id) else {
@@ -258,7 +261,7 @@ fn position(
     OffsetFetchResponsePartitions {
         partition_index: partition,
         committed_offset: committed.map_or(-1, |c| c.offset),
-        committed_leader_epoch: committed.map_or(-1, |c| c.leader_epoch),
+        committed_leader_epoch: committed.map_or(-1, Committed::shown_leader_epoch),
         metadata: Some(committed.map_or_else(Str::default, |c| Str::from(&*c.metadata))),
         error_code: code.code(),
     }

@@ -164,7 +164,10 @@ fn transactional_batches(request: &Request, rights: &Rights) -> Option<Vec<Batch
     for asked in &request.topic_data {
         let topic = directory::topic(&rights.image, &asked.name, asked.topic_id);
         let topic = topic.filter(|topic| {
-            !topic.internal && rights.has(Operation::Write, ResourceType::Topic, &topic.name)
+            // A mirror takes no marker, so a transaction that had joined one could never end.
+            !topic.internal
+                && rights.image.links.mirror(topic.id).is_none()
+                && rights.has(Operation::Write, ResourceType::Topic, &topic.name)
         });
         for data in &asked.partition_data {
             let header = data

@@ -82,6 +82,13 @@ async fn grow(
             "This server does not host this topic-partition.",
         ));
     };
+    if let Some(mirror) = front.metadata.image().links.mirror(topic.id) {
+        let message = format!(
+            "the topic is a mirror of the link {}, and has the partitions of its source; add them there, or promote the topic",
+            mirror.link
+        );
+        return Err(Failure::new(ErrorCode::PolicyViolation, message));
+    }
     let now = i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX);
     let added = wanted.count.saturating_sub(now);
     quota.take(usize::try_from(added).unwrap_or_default())?;

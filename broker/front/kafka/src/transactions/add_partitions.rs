@@ -126,6 +126,10 @@ fn find(call: &Call, topics: &[AddPartitionsToTxnTopic]) -> Vec<Result<Partition
         };
         found.extend(asked.partitions.iter().map(|index| match topic {
             _ if !is_allowed => Err(ErrorCode::TopicAuthorizationFailed),
+            // A mirror takes no marker, so a transaction that had joined one could never end.
+            Some(topic) if rights.image.links.mirror(topic.id).is_some() => {
+                Err(ErrorCode::PolicyViolation)
+            }
             Some(topic) if directory::partition(topic, *index).is_some() => {
                 Ok((topic.name.clone(), *index))
             }

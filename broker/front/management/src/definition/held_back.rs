@@ -51,7 +51,8 @@ fn was_refused(author: Author, policy: &Value) -> bool {
     let Some(Ok(definition)) = body.map(|body| body.table("definition")) else {
         return false;
     };
-    NEW_KEYS.iter().any(|key| definition.contains_key(*key))
+    let mut new_keys = NEW_KEYS.iter().chain(&machine::policy::FEDERATION_KEYS);
+    new_keys.any(|key| definition.contains_key(*key))
         || machine::policy::check(author, &definition).is_err()
 }
 

@@ -12,7 +12,7 @@ use futures::future::BoxFuture;
 use machine::metadata::feature::Levels;
 use machine::metadata::image::Destination;
 use machine::metadata::policy::Author;
-use machine::policy::InvalidDefinition;
+use machine::policy::{FEDERATION_KEYS, InvalidDefinition};
 use machine::value::{Table, Value as Argument};
 use serde_json::{Value, json};
 use tokio::time::timeout;
@@ -49,11 +49,11 @@ type LostKeys = Vec<(String, String)>;
 /// With `into` all of it belongs to that virtual host.
 pub(super) async fn all(
     api: &Api,
-    user: &str,
+    author: &broker_auth::Author,
     body: &Body,
     into: Option<&str>,
 ) -> Result<Outcome, Failure> {
-    let login = Login::trusted(user);
+    let login = Login::trusted(&author.name);
     // A file that is refused changes nothing.
     let mut lists = Vec::new();
     for kind in KINDS {
@@ -67,7 +67,7 @@ pub(super) async fn all(
     for (kind, objects) in lists {
         let mut taken = Vec::with_capacity(objects.len());
         for object in objects {
-            taken.push(one(api, &login, kind, object, into));
+            taken.push(one(api, (&login, author), kind, object, into));
         }
         let taken = futures::stream::iter(taken).buffered(AT_ONCE);
         let results: Vec<_> = taken.collect().await;
@@ -101,7 +101,7 @@ impl Outcome {
 
 fn one<'a>(
     api: &'a Api,
-    login: &'a Login,
+    (login, author): (&'a Login, &'a broker_auth::Author),
     kind: &'static str,
     object: &'a Value,
     into: Option<&'a str>,
@@ -135,7 +135,7 @@ fn one<'a>(
             }
             "parameters" => {
                 let (component, name) = (text("component")?, name_of(&body)?.to_owned());
-                parameter::set(api, Some(vhost()?), component, name, &body).await?;
+                parameter::set_in(api, author.clone(), [vhost()?, component, name], &body).await?;
             }
             "global_parameters" => {
                 parameter::set_global(api, name_of(&body)?.to_owned(), &body).await?;
@@ -187,6 +187,7 @@ async fn set_policy(
 ) -> Result<LostKeys, Failure> {
     let mut policy = policy::read(name, body)?;
     let mut lost = LostKeys::new();
+    let (level, mut is_federated) = (api.image().level, false);
     policy.definition.retain(|key, value| {
         let check = |value: &Argument| {
             machine::policy::check(author, &Table::from([(key.clone(), value.clone())]))
@@ -197,7 +198,14 @@ async fn set_policy(
             *value = Argument::Int(number);
         }
         let reason = match check(value) {
-            Ok(()) => return true,
+            Ok(()) if !FEDERATION_KEYS.contains(&key.as_str()) => return true,
+            Ok(()) => match policy::federation_fault(level, key, value) {
+                Some(why) => why,
+                None if std::mem::replace(&mut is_federated, true) => {
+                    "is the policy's second choice of upstreams".to_owned()
+                }
+                None => return true,
+            },
             Err(InvalidDefinition::Value { why, .. }) => why,
             Err(InvalidDefinition::NotForOperators(_)) => "is not for operator policies".to_owned(),
             Err(_) => "has no meaning here".to_owned(),
@@ -258,7 +266,7 @@ pub fn load(api: Api, file: &Path) -> BoxFuture<'_, bool> {
         for policy in super::held_back::remove(&mut fields, api.image().level) {
             tracing::warn!(%file, policy, "a policy with a key that older builds refuse is left out until millrace.version is 9");
         }
-        match all(&api, "definitions", &Body::from(fields), None).await {
+        match all(&api, &file_author(), &Body::from(fields), None).await {
             Ok(Outcome { imported, skipped }) => {
                 tracing::info!(%file, imported, skipped = skipped.len(), "definitions loaded");
                 skipped
@@ -282,10 +290,14 @@ pub fn load_whole(api: Api, document: Document) -> BoxFuture<'static, Result<(),
     Box::pin(async move {
         await_newest_level(&api).await;
         let body = Body::from(document.into_fields());
-        let outcome = all(&api, "definitions", &body, None).await;
+        let outcome = all(&api, &file_author(), &body, None).await;
         let outcome = outcome.map_err(|failure| failure.reason().to_string())?;
         (outcome.skipped.first()).map_or(Ok(()), |skipped| Err(skipped.to_string()))
     })
+}
+
+fn file_author() -> broker_auth::Author {
+    broker_auth::Author::broker("definitions")
 }
 
 /// Only a new cluster raises its level by itself. An upgraded one stays at its level until an operator raises it.

@@ -54,13 +54,10 @@ async fn what_is_not_known_here_is_left_out_and_told() {
             { "name": "x", "vhost": "/", "type": "fanout", "durable": true, "auto_delete": false, "arguments": {} },
         ],
         "queues": [{ "name": "q", "vhost": "nope", "durable": true, "auto_delete": false, "arguments": {} }],
-        "parameters": [{ "name": "s", "vhost": "/", "component": "shovel", "value": { "src-queue": "q" } }],
         "odd": [{}],
     });
     let (status, told) = fixture.ask(Method::POST, "/definitions", given).await;
-    let moves_nothing = "a shovel would move nothing here; run a shovel on a RabbitMQ, with this cluster at its other end";
     let skipped = json!([
-        { "kind": "parameters", "name": "s", "vhost": "/", "reason": moves_nothing },
         { "kind": "exchanges", "name": "odd", "vhost": "/", "reason": "unknown exchange type 'x-odd'" },
         { "kind": "queues", "name": "q", "vhost": "nope", "reason": ["no_such_vhost", "nope"] },
     ]);
@@ -110,13 +107,13 @@ async fn a_policy_loses_only_the_keys_that_cannot_be_used() {
         "ha-mode": "nodes", "ha-params": ["rabbit@a"], "ha-sync-batch-size": 5, "ha-promote-on-failure": "always",
         "ha-promote-on-shutdown": "always", "max-length": 7,
     });
-    let mixed = json!({ "federation-upstream-set": "all", "expires": 0, "message-ttl": 9 });
+    let mixed = json!({ "dedup-cache": "all", "expires": 0, "message-ttl": 9 });
     let bound = json!({ "pattern": "^m", "definition": { "ha-mode": "all", "max-length": 3 } });
     let given = json!({
         "policies": [
             policy("mirrored", "", 0, mirrored.clone()),
             policy("mixed", "^m", 1, mixed),
-            policy("federated", "^f", 1, json!({ "federation-upstream": "eu" })),
+            policy("federated", "^f", 1, json!({ "federation-upstream": "eu", "federation-upstream-set": "all" })),
         ],
         "parameters": [{ "vhost": "/", "component": "operator_policy", "name": "bound", "value": bound }],
         "queues": (["f", "m", "q"].map(|name| json!({ "vhost": "/", "name": name, "durable": true }))),
@@ -126,13 +123,13 @@ async fn a_policy_loses_only_the_keys_that_cannot_be_used() {
     let lost: Vec<_> = skipped.map(|of| json!([of["name"], of["key"]])).collect();
     let expected = json!([
         ["bound", "ha-mode"],
+        ["mixed", "dedup-cache"],
         ["mixed", "expires"],
-        ["mixed", "federation-upstream-set"],
-        ["federated", "federation-upstream"],
+        ["federated", "federation-upstream-set"],
     ]);
     assert_eq!((json!(lost), &told["imported"]), (expected, &json!(7)));
     for (queue, expected) in [
-        ("f", json!({})),
+        ("f", json!({ "federation-upstream": "eu" })),
         ("m", json!({ "message-ttl": 9, "max-length": 3 })),
         ("q", mirrored),
     ] {

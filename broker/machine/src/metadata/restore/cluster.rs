@@ -48,7 +48,7 @@ pub enum Phase {
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Request {
-    /// Replaces an attempt that has not opened. Refused unless the cluster is blank and has no active broker.
+    /// Replaces a standby, or an attempt that has not opened. Refused unless the cluster is blank and has no active broker.
     Begin(Box<Attempt>),
     Stage {
         attempt: Uuid,
@@ -117,7 +117,12 @@ impl Image {
         image.rebalance = Rebalance::default();
         image.restore.revision_base = revision_base;
         image.restore.staged.clear();
-        set_phase(&mut image, Phase::Held);
+        let taken_over = image.restore.standby.take().and_then(|of| of.take_over());
+        image.restore.taken_over = taken_over;
+        match taken_over.is_some_and(|of| of.is_lossless) {
+            true => set_phase(&mut image, Phase::Finished),
+            false => set_phase(&mut image, Phase::Held),
+        }
         for id in &attempt.brokers {
             if let Some(broker) = image.brokers.get_mut(id) {
                 Arc::make_mut(broker).fenced = false;
@@ -167,10 +172,8 @@ pub(in crate::metadata) fn check_open(image: &Image) -> Result<(), Refusal> {
 pub(super) fn carry_out(image: &mut Image, request: Request, now_ms: i64) -> Result<(), Refusal> {
     match request {
         Request::Begin(attempt) => {
-            check_blank(image)?;
-            image.restore.cluster = Some(attempt.into());
-            image.restore.staged.clear();
-            set_phase(image, Phase::Copying);
+            begin(image, attempt)?;
+            image.restore.standby = None;
         }
         Request::Stage {
             attempt,
@@ -188,6 +191,14 @@ pub(super) fn carry_out(image: &mut Image, request: Request, now_ms: i64) -> Res
             set_phase(image, Phase::Finished);
         }
     }
+    Ok(())
+}
+
+pub(super) fn begin(image: &mut Image, attempt: Box<Attempt>) -> Result<(), Refusal> {
+    check_blank(image)?;
+    image.restore.cluster = Some(attempt.into());
+    image.restore.staged.clear();
+    set_phase(image, Phase::Copying);
     Ok(())
 }
 
@@ -216,14 +227,15 @@ pub(super) fn is_among(image: &Image, id: BrokerId, lives: &[(BrokerId, i64)]) -
     broker.is_some_and(|broker| lives.contains(&(id, broker.epoch)))
 }
 
-fn check_blank(image: &Image) -> Result<(), Refusal> {
+pub(super) fn check_blank(image: &Image) -> Result<(), Refusal> {
     if let Some(broker) = image.brokers.values().find(|broker| !broker.fenced) {
         return Err(Refusal::InUse(format!(
             "broker {} serves clients, and a restore needs a new cluster",
             broker.id
         )));
     }
-    match image.is_blank() {
+    // A forced recovery of a standby moves the counters of ids. The staged image replaces them.
+    match image.is_blank() || image.restore.standby.is_some() {
         true => Ok(()),
         false => Err(Refusal::InUse(
             "the cluster has data, and a restore overwrites nothing".to_owned(),
@@ -243,6 +255,6 @@ fn set_phase(image: &mut Image, phase: Phase) {
     }
 }
 
-fn outdated() -> Refusal {
+pub(super) fn outdated() -> Refusal {
     Refusal::InUse("the restore is at another step".to_owned())
 }

@@ -53,6 +53,7 @@ pub fn transplant(parent: &Image, own: &Image, brokers: &[BrokerId]) -> Image {
     place_shards(&mut image);
     place_topics(&mut image, parent);
     recovery::skip_numbers(&mut image);
+    super::super::link::leave_parents_ids(&mut image);
     image.update_indexes();
     image
 }
@@ -83,6 +84,7 @@ pub(super) fn is_local(key: &str) -> bool {
     key.ends_with(".replication.throttled.replicas")
         || key == "millrace.advertised.addresses"
         || key == "millrace.peer.tls.required"
+        || key == "millrace.links.allow"
 }
 
 fn drop_local_configs(image: &mut Image) {

@@ -1,3 +1,5 @@
+mod standby;
+
 use model::archive::{ManifestRef, ObjectName, PointRef};
 
 use super::*;

@@ -39,8 +39,8 @@ fn a_message_ages_while_its_queue_is_idle_and_an_empty_queue_has_no_age() {
         ready_ms: Some(wall_ms() - 90_000),
         unacked_ms: None,
     };
-    metrics.observe(&labels("busy"), &stats, oldest, &counts);
-    metrics.observe(&labels("idle"), &stats, Oldest::default(), &counts);
+    metrics.observe(&labels("busy"), &stats, oldest, &counts, false);
+    metrics.observe(&labels("idle"), &stats, Oldest::default(), &counts, false);
     let scraped = scrape(&registry);
     let ready = r#"millrace_queue_oldest_ready_seconds{vhost="/",queue="busy"}"#;
     let age = value(&scraped, ready).unwrap();

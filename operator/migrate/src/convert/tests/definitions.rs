@@ -11,7 +11,7 @@ fn topology_becomes_retaining_resources_and_the_rest_is_passed_on() {
         "rabbit_version": "3.13.7", "queue": [],
         "vhosts": [root, vhost], "users": [user], "policies": [policy],
         "global_parameters": [{"name": "internal_cluster_id", "value": "x"}],
-        "parameters": [{"vhost": "v", "component": "shovel", "name": "s", "value": {}}],
+        "parameters": [{"vhost": "v", "component": "shovel", "name": "s", "value": {"src-protocol": "amqp10"}}],
         "queues": [
             {"vhost": "v", "name": "a", "durable": "true", "arguments": []},
             {"vhost": "v", "name": "amq.gen-1", "durable": true},
@@ -45,7 +45,7 @@ fn topology_becomes_retaining_resources_and_the_rest_is_passed_on() {
         &[
             "in:1: left out: document: queue: unknown field",
             "in:1: note: global parameter 'internal_cluster_id': ",
-            "in:1: left out: parameter 's' of vhost 'v': there are no shovels",
+            "in:1: left out: parameter 's' of vhost 'v': AMQP 1.0 is not supported",
             "in:1: note: queue 'amq.gen-1' of vhost 'v': ",
             "in:1: left out: exchange 'plugin' of vhost 'v': there is no exchange type 'x-lvc'",
             "in:1: note: queue 'b' of vhost 'v': policy 'p' mirrors it",

@@ -252,3 +252,36 @@ fn a_second_policy_or_secret_of_one_name_never_replaces_the_first() {
         "{text}"
     );
 }
+
+#[test]
+fn a_shovel_and_an_upstream_become_parameters_with_the_uris_of_their_secret() {
+    let uris =
+        json!({"srcUri": "amqp://u:hunter@a, amqp://b", "destUri": "amqp://", "uri": "amqp://c"});
+    let from = |name| json!({"name": name});
+    let (output, definitions) = with_definitions(&[
+        named(
+            "Shovel",
+            "s",
+            json!({"uriSecret": from("uris"), "srcQueue": "q", "destQueue": "", "srcDeleteAfter": "7"}),
+        ),
+        named(
+            "Federation",
+            "f",
+            json!({"uriSecret": from("uris"), "messageTTL": 5, "maxHops": 2}),
+        ),
+        named("Federation", "g", json!({"uriSecret": from("absent")})),
+        json!({"apiVersion": "v1", "kind": "Secret", "metadata": from("uris"), "stringData": uris}),
+    ]);
+    let shovel = json!({
+        "src-uri": ["amqp://u:hunter@a", "amqp://b"], "dest-uri": ["amqp://"], "src-queue": "q", "src-delete-after": 7,
+    });
+    let upstream = json!({"uri": ["amqp://c"], "message-ttl": 5, "max-hops": 2});
+    assert_eq!(
+        definitions["parameters"],
+        json!([
+            {"vhost": "/", "component": "shovel", "name": "s", "value": shovel},
+            {"vhost": "/", "component": "federation-upstream", "name": "f", "value": upstream},
+        ])
+    );
+    assert_eq!(output.left_out(), 1);
+}

@@ -5,7 +5,7 @@ use api::admin::{Health, Ledger, Named, PartitionName, QueueName};
 use crate::access::Role;
 use crate::backend::Path;
 use crate::object::{Kind, Object};
-use crate::page::{backup, broker, contract, letter, parked, trouble};
+use crate::page::{backup, broker, contract, letter, link, parked, trouble};
 use crate::view::unit::{counted, seconds};
 use crate::view::{Line, Link, Notice, Span, Tone, line};
 use crate::visit::Visit;
@@ -18,6 +18,7 @@ pub(super) fn all(visit: &Visit) -> Vec<Notice> {
         availability,
         alarms,
         backup::troubles,
+        link::troubles,
         default_password,
         lag,
         dead_letters,

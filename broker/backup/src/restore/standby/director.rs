@@ -1,0 +1,235 @@
+//! The controller's part in a standby: it watches the store, and logs the steps that [`super::course`] decides.
+
+use std::time::Duration;
+
+use archive::Store;
+use machine::metadata::feature::Levels;
+use machine::metadata::image::Image;
+use machine::metadata::restore::standby::{Following, Order, Request, Standby};
+use machine::metadata::restore::{Source, cluster, places};
+use parking_lot::Mutex;
+use tokio::time::{Instant, sleep, timeout};
+use uuid::Uuid;
+
+use super::super::director::{fence, raise_level, submit};
+use super::super::participants::{self, Silence, select_brokers};
+use super::super::report::{self, Reports};
+use super::super::trouble::Trouble;
+use super::super::{Restores, Settings};
+use super::course::{self, Course, Sight};
+use super::lookout::{self, Lookout};
+
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+const LOOK_INTERVAL: Duration = Duration::from_millis(500);
+const RETRY_INTERVAL: Duration = Duration::from_secs(1);
+/// After the order, a store or a broker that does not answer is waited for this long.
+const START_PATIENCE: Duration = Duration::from_secs(4);
+
+/// The lineage and the order of a standby.
+type Purpose = (Uuid, Option<Order>);
+
+struct Director<'a> {
+    restores: &'a Restores,
+    settings: &'a Settings,
+    store: &'a Store,
+    looks: Mutex<Looks>,
+}
+
+#[derive(Default)]
+struct Looks {
+    /// The last result, with the purpose that was known before that look.
+    last: Option<(Purpose, Result<Source, Trouble>)>,
+    /// Of the look that is under way.
+    began: Option<Instant>,
+}
+
+/// The facts that one controller keeps between its steps.
+#[derive(Default)]
+struct Memory {
+    silence: Silence,
+    /// The first point that was seen after the order. A primary that still runs cannot delay the start with later ones.
+    goal: Option<(Order, Source)>,
+    troubled_since: Option<Instant>,
+}
+
+/// Runs until it is dropped. It is idle while another broker is the controller.
+pub(super) async fn run(restores: &Restores, settings: &Settings, store: &Store) {
+    let (this, mut controllers) = (Some(restores.this()), restores.0.metadata.controllers());
+    while controllers.wait_for(|id| *id == this).await.is_ok() {
+        let director = Director {
+            restores,
+            settings,
+            store,
+            looks: Mutex::default(),
+        };
+        let deposed = async { drop(controllers.wait_for(|id| *id != this).await) };
+        tokio::select! {
+            () = Box::pin(director.watch_store()) => {}
+            () = Box::pin(director.steer()) => {}
+            () = deposed => {}
+        }
+        restores.0.reporter.edit(|report| report.problem = None);
+    }
+}
+
+impl Director<'_> {
+    async fn watch_store(&self) {
+        let (mut images, mut lookout) = (self.restores.0.metadata.watch(), None);
+        let mut last = None;
+        loop {
+            let image = self.restores.0.metadata.image();
+            if let Some(standby) = self.standby(&image) {
+                let purpose = purpose(standby);
+                lookout.take_if(|(lineage, _)| *lineage != purpose.0);
+                let new = || (purpose.0, Lookout::new(self.store.clone(), standby));
+                let (_, lookout) = lookout.get_or_insert_with(new);
+                self.looks.lock().began = Some(Instant::now());
+                let seen = lookout.look(last != Some(purpose)).await;
+                last = Some(purpose).filter(|_| seen.is_ok());
+                *self.looks.lock() = Looks {
+                    last: Some((purpose, seen)),
+                    began: None,
+                };
+            }
+            let known = self.standby(&image).map(purpose);
+            let changed = images.wait_for(|image| self.standby(image).map(purpose) != known);
+            let _unchanged = timeout(LOOK_INTERVAL, async { drop(changed.await) }).await;
+        }
+    }
+
+    async fn steer(&self) {
+        let mut memory = Memory::default();
+        loop {
+            let failure = self.step(&mut memory).await.err();
+            let pause = failure.as_ref().map_or(POLL_INTERVAL, |_| RETRY_INTERVAL);
+            let problem = failure.map(|of| of.to_string());
+            let problem = problem.or_else(|| self.store_problem());
+            (self.restores.0.reporter).edit(|report| report.problem = problem);
+            sleep(pause).await;
+        }
+    }
+
+    async fn step(&self, memory: &mut Memory) -> Result<(), Trouble> {
+        let reports = report::gather(&self.restores.0.mesh).await;
+        let image = self.restores.0.metadata.image();
+        let Some(standby) = self.standby(&image) else {
+            return self.begin(&image, &reports, &mut memory.silence).await;
+        };
+        if let Some(attempt) = image.staged_attempt()
+            && let Some(lives) = report::all_done(&reports, attempt.id, attempt.brokers.clone())
+        {
+            let open = cluster::Request::Open {
+                attempt: attempt.id,
+                lives,
+            };
+            return submit(self.restores, open.into()).await;
+        }
+        let mut silent = standby.ring.clone();
+        silent.retain(|id| course::footing(standby, &reports, *id).is_none());
+        let patience = (standby.order).map_or(self.settings.patience, |_| START_PATIENCE);
+        let lost = memory.silence.observe(silent, Instant::now(), patience);
+        let is_stuck = memory.is_stuck(standby, &reports);
+        let course = Course {
+            standby,
+            reports: &reports,
+            lost: &lost,
+            sight: &memory.sight(self.sight(standby), standby.order, is_stuck),
+            is_stuck,
+            fresh: Uuid::new_v4(),
+        };
+        match course.decide() {
+            Some(request) => submit(self.restores, request.into()).await,
+            None => Ok(()),
+        }
+    }
+
+    /// Makes the cluster a standby with this broker's keys.
+    async fn begin(
+        &self,
+        image: &Image,
+        reports: &Reports,
+        silence: &mut Silence,
+    ) -> Result<(), Trouble> {
+        let (restores, settings) = (self.restores, self.settings);
+        let silent = participants::silent(image.brokers.keys().copied(), reports);
+        let lost = silence.observe(silent, Instant::now(), settings.patience);
+        let is_known = |brokers: Vec<_>| brokers.iter().all(|id| image.brokers.contains_key(id));
+        if !select_brokers(settings, reports, &lost).is_ok_and(is_known) {
+            return Ok(());
+        }
+        if image.level.0 < Levels::BUILD.max {
+            return raise_level(restores, image).await;
+        }
+        for id in &lost {
+            fence(restores, image, *id).await?;
+        }
+        let brokers = Vec::from_iter(image.brokers.keys().copied());
+        let following = Following {
+            primary: lookout::choose(self.store, settings, image).await?,
+            keys: settings.keys(),
+            ring: places::ring(image, &brokers),
+        };
+        let timeline = following.primary.timeline;
+        submit(restores, Request::Follow(Box::new(following)).into()).await?;
+        tracing::info!(%timeline, "the cluster is a standby");
+        Ok(())
+    }
+
+    fn standby<'a>(&self, image: &'a Image) -> Option<&'a Standby> {
+        let standby = image.restore.standby.as_deref();
+        standby.filter(|standby| standby.keys == self.settings.keys())
+    }
+
+    fn sight(&self, standby: &Standby) -> Sight {
+        let looks = self.looks.lock();
+        match looks.last.as_ref().filter(|of| of.0 == purpose(standby)) {
+            _ if looks.is_slow() => Sight::Away,
+            Some((_, Ok(source))) => Sight::Newest(source.clone()),
+            Some((_, Err(_))) => Sight::Away,
+            None => Sight::Awaited,
+        }
+    }
+
+    fn store_problem(&self) -> Option<String> {
+        let looks = self.looks.lock();
+        if looks.is_slow() {
+            let failure = self.store.last_failure().map(|of| of.to_string());
+            let slow = || format!("the object store {} is slow", self.store.identity());
+            return Some(failure.unwrap_or_else(slow));
+        }
+        let (_, seen) = looks.last.as_ref()?;
+        seen.as_ref().err().map(Trouble::to_string)
+    }
+}
+
+impl Looks {
+    fn is_slow(&self) -> bool {
+        (self.began).is_some_and(|began| began.elapsed() >= START_PATIENCE)
+    }
+}
+
+impl Memory {
+    fn is_stuck(&mut self, standby: &Standby, reports: &Reports) -> bool {
+        let has_problem = standby.next.as_ref().is_some_and(|next| {
+            let mut members = next.members().filter_map(|id| reports.get(&id));
+            members.any(|of| of.work.get(&next.id).is_some_and(|of| of.problem.is_some()))
+        });
+        let since = self.troubled_since.unwrap_or_else(Instant::now);
+        self.troubled_since = has_problem.then_some(since);
+        has_problem && since.elapsed() >= START_PATIENCE
+    }
+
+    fn sight(&mut self, sight: Sight, order: Option<Order>, is_stuck: bool) -> Sight {
+        self.goal.take_if(|goal| is_stuck || Some(goal.0) != order);
+        match (sight, order) {
+            (Sight::Newest(source), Some(order)) => {
+                Sight::Newest(self.goal.get_or_insert((order, source)).1.clone())
+            }
+            (sight, _) => sight,
+        }
+    }
+}
+
+fn purpose(standby: &Standby) -> Purpose {
+    (standby.primary.lineage, standby.order)
+}

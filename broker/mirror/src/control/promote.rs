@@ -1,0 +1,158 @@
+//! The checked cut-over.
+//!
+//! ```text
+//! checks that need no pause -> Promoting -> forwarded writes drain -> the source stands still for 5 s -> seal -> Promoted
+//!                                  `---------------- a check fails, or time is up ----------------> Following
+//! ```
+
+use std::time::Duration;
+
+use api::admin::{LinkFinding, LinkReport, LinkSelection};
+use machine::metadata::link::Phase;
+use tokio::time::{Instant, timeout_at};
+
+use super::finding::{blocker, counted, report};
+use super::member::{self, Member, names};
+use super::promotion::{Checked, Promotion, passed, unavailable};
+use super::{Control, Watch, survey};
+
+/// The longest pause of writes.
+const PAUSE_MAX: Duration = Duration::from_secs(9);
+/// Waits end this long before the pause does, so that the report names their cause.
+const PAUSE_MARGIN: Duration = Duration::from_millis(500);
+/// After this time the next controller resumes the mirrors.
+const ABANDONED_AFTER_MS: i64 = 10_000;
+
+fn not_logged(why: String) -> Vec<LinkFinding> {
+    vec![blocker(
+        "NotLogged",
+        "",
+        format!("The mirrors' phase could not be changed: {why}. Repeat the promotion."),
+    )]
+}
+
+impl Control {
+    pub(super) async fn promote(
+        &self,
+        link: &str,
+        watch: &Watch,
+        selection: &LinkSelection,
+    ) -> LinkReport {
+        let (chosen, mut findings) = member::chosen(&self.metadata.image(), link, selection);
+        if findings.is_empty() && !chosen.iter().all(Member::is_promoted) {
+            let outcome = self.try_promotion(link, watch, &chosen).await;
+            findings = outcome.unwrap_or_else(|findings| findings);
+            drop(self.resume(&chosen).await);
+            // A command that was not answered in time may have been carried out.
+            if member::renewed(&self.metadata.image(), &chosen)
+                .iter()
+                .all(Member::is_promoted)
+            {
+                findings.retain(|finding| !finding.is_blocking);
+            }
+        }
+        // A former controller may have ended between the promotion and this step.
+        self.end_import_after(link).await;
+        let done = format!(
+            "Promoted {}. Producers write here now.",
+            counted(chosen.len(), "topic")
+        );
+        report(
+            names(&chosen),
+            findings,
+            &done,
+            "Nothing was promoted, and the mirrors go on following.",
+        )
+    }
+
+    async fn resume(&self, members: &[Member]) -> Result<(), String> {
+        let members = member::renewed(&self.metadata.image(), members);
+        let paused = members
+            .iter()
+            .filter(|of| matches!(of.mirror.phase, Phase::Promoting { .. }));
+        self.move_mirrors(paused.map(|of| of.moved(Phase::Following)).collect())
+            .await
+    }
+
+    /// Returns the warnings.
+    async fn try_promotion(
+        &self,
+        link: &str,
+        watch: &Watch,
+        chosen: &[Member],
+    ) -> Checked<Vec<LinkFinding>> {
+        // A former controller may have left them paused.
+        self.resume(chosen).await.map_err(not_logged)?;
+        let Some((session, stored)) = self.link(link) else {
+            return Err(vec![blocker(
+                "LinkDeleted",
+                "",
+                "The link is deleted. Create it again, or run `millrace link fail-over`.",
+            )]);
+        };
+        if stored.is_paused {
+            return Err(vec![blocker(
+                "Paused",
+                "",
+                "The link is paused. Run `millrace link resume` first.",
+            )]);
+        }
+        let mut members = member::renewed(&self.metadata.image(), chosen);
+        members.retain(|member| !member.is_promoted());
+        let busy = |of: &Member| {
+            blocker(
+                "NotFollowing",
+                &of.name,
+                "The mirror fails over or is being resynchronized.",
+            )
+        };
+        let stopped = members.iter().filter(|member| !member.is_copying());
+        passed(
+            stopped
+                .map(|of| of.problem().unwrap_or_else(|| busy(of)))
+                .collect(),
+        )?;
+        let source = self.sources.of(link).await.map_err(unavailable)?;
+        let catalog = survey::catalog(&source).await.map_err(unavailable)?;
+        let mut promotion = Promotion {
+            control: self,
+            watch,
+            session,
+            source,
+            catalog,
+            members,
+        };
+        let (mut warnings, repeats_schemas) = promotion.prepare().await?;
+
+        let until_ms = self.metadata.now_ms() + ABANDONED_AFTER_MS;
+        let deadline = Instant::now() + PAUSE_MAX;
+        let pausing = promotion
+            .members
+            .iter()
+            .map(|of| of.moved(Phase::Promoting { until_ms }));
+        self.move_mirrors(pausing.collect())
+            .await
+            .map_err(not_logged)?;
+        promotion.members = member::renewed(&self.metadata.image(), &promotion.members);
+        let checking = Box::pin(promotion.check_paused(deadline - PAUSE_MARGIN, repeats_schemas));
+        let late = |_| {
+            vec![blocker(
+                "Timeout",
+                "",
+                format!(
+                    "The checks did not end within {PAUSE_MAX:?}. Repeat the promotion, or promote fewer topics at once."
+                ),
+            )]
+        };
+        let (progress, more) = timeout_at(deadline, checking).await.map_err(late)??;
+        warnings.extend(more);
+        let moves = promotion
+            .members
+            .iter()
+            .map(|of| self.promoted(of, &progress, false));
+        self.move_mirrors(moves.collect())
+            .await
+            .map_err(not_logged)?;
+        Ok(warnings)
+    }
+}

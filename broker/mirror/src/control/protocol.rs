@@ -1,0 +1,158 @@
+//! The questions between brokers: to the controller, to the mirrors' leaders, and to the groups' coordinators.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use api::admin::{LinkFinding, LinkSelection};
+use broker_peer::{Encode, Json, Service};
+use bytes::Bytes;
+use futures::future::{BoxFuture, join_all};
+use model::{BrokerId, TopicId, TopicPartition};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+
+use super::Control;
+use super::member::Member;
+use super::offsets::GroupCopy;
+use crate::copy::PartitionProgress;
+
+const PROGRESS_TIMEOUT: Duration = Duration::from_secs(2);
+
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(crate) enum Action {
+    Promote,
+    FailOver,
+    Resync,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) enum Question {
+    /// To the controller. The answer is a `LinkStatus`.
+    Status { link: String },
+    /// To the controller. The answer is a `LinkReport`.
+    Act {
+        link: String,
+        action: Action,
+        selection: LinkSelection,
+    },
+    /// The answer is a `Vec<PartitionProgress>`.
+    Progress { link: String },
+    /// The answer is a `Vec<PartitionProgress>`.
+    Seal { topics: Vec<TopicId> },
+    /// Starts a comparison, or waits for the one with this id. The answer is an `Option<Verified>`.
+    Verify {
+        id: uuid::Uuid,
+        partition: TopicPartition,
+    },
+    /// The answer has an `Option<Stored>` for each group.
+    CopyOffsets(Vec<GroupCopy>),
+    /// The answer is a `Vec<LinkFinding>` about groups that have arrived at this broker.
+    Arrivals { link: u64 },
+}
+
+impl broker_peer::Question for Question {
+    const SERVICE: Service = Service::Mirror;
+    type Codec = Json;
+}
+
+/// The partitions whose leaders have answered.
+pub(super) type Progress = BTreeMap<TopicPartition, PartitionProgress>;
+
+fn json<T: Serialize>(answer: &T) -> Option<Bytes> {
+    Some(<Json as Encode<T>>::encode(answer))
+}
+
+impl Control {
+    pub(super) fn serve(self: &Arc<Self>) {
+        let control = Arc::downgrade(self);
+        self.mesh.serve_questions(
+            move |question: Question| -> BoxFuture<'static, Option<Bytes>> {
+                let control = control.upgrade();
+                Box::pin(async move { control?.answer(question).await })
+            },
+        );
+    }
+
+    async fn answer(self: Arc<Self>, question: Question) -> Option<Bytes> {
+        match question {
+            Question::Status { link } => {
+                self.is_controller().then_some(())?;
+                json(&self.status_here(&link))
+            }
+            Question::Act {
+                link,
+                action,
+                selection,
+            } => {
+                self.is_controller().then_some(())?;
+                // A task, so that a caller that goes away leaves no promotion half done.
+                let stop = self.stop.clone();
+                let acting = stop.run_until_cancelled_owned(self.act_here(link, action, selection));
+                json(&tokio::spawn(acting).await.ok()??.ok()?)
+            }
+            Question::Progress { link } => json(&self.copier.progress(&link).await),
+            Question::Seal { topics } => json(&self.copier.seal(&topics).await),
+            Question::Verify { id, partition } => json(&self.verify_here(id, partition).await),
+            Question::CopyOffsets(groups) => json(&self.store_offsets_here(groups).await),
+            Question::Arrivals { link } => json(&self.arrivals.findings(link)),
+        }
+    }
+
+    pub(super) async fn ask<A: DeserializeOwned>(
+        &self,
+        broker: BrokerId,
+        question: &Question,
+        within: Duration,
+    ) -> Option<A> {
+        self.mesh.ask_within(broker, question, within).await.ok()
+    }
+
+    pub(super) async fn progress(&self, link: &str, members: &[Member]) -> Progress {
+        let link = link.to_owned();
+        self.ask_leaders(&Question::Progress { link }, members)
+            .await
+    }
+
+    pub(super) async fn seal(&self, members: &[Member]) -> Progress {
+        let topics = members.iter().map(|member| member.id).collect();
+        self.ask_leaders(&Question::Seal { topics }, members).await
+    }
+
+    /// The answer of a former leader is dropped.
+    async fn ask_leaders(&self, question: &Question, members: &[Member]) -> Progress {
+        let image = self.metadata.image();
+        let topics = members
+            .iter()
+            .filter_map(|member| image.topics.get(&member.id));
+        let leaders: BTreeSet<BrokerId> = topics
+            .flat_map(|topic| topic.partitions.iter().filter_map(|of| of.leader))
+            .collect();
+        let mut asked = Vec::new();
+        for leader in leaders {
+            asked.push(self.ask::<Vec<PartitionProgress>>(leader, question, PROGRESS_TIMEOUT));
+        }
+        let answers = join_all(asked).await.into_iter().flatten().flatten();
+        let image = self.metadata.image();
+        let is_current = |of: &PartitionProgress| {
+            let index = usize::try_from(of.partition.partition).ok();
+            let topic = image.topics.get(&of.partition.topic).zip(index);
+            let partition = topic.and_then(|(topic, index)| topic.partitions.get(index));
+            partition.is_some_and(|partition| partition.leader_epoch == of.leader_epoch)
+        };
+        answers
+            .filter(is_current)
+            .map(|of| (of.partition, of))
+            .collect()
+    }
+
+    pub(super) async fn arrival_findings(&self, link: u64) -> Vec<LinkFinding> {
+        let question = Question::Arrivals { link };
+        let answers: Vec<(BrokerId, Vec<LinkFinding>)> =
+            self.mesh.ask_all(&question, PROGRESS_TIMEOUT).await;
+        answers
+            .into_iter()
+            .flat_map(|(_, findings)| findings)
+            .collect()
+    }
+}

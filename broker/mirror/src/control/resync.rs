@@ -1,0 +1,174 @@
+//! Restarts stopped mirrors. It is the only action that discards records.
+
+use api::admin::{LinkFinding, LinkReport, LinkSelection};
+use machine::metadata::command::Command;
+use machine::metadata::image::ConfigResource;
+use machine::metadata::link::{Cause, Phase};
+
+use super::finding::{blocker, counted, report, warning};
+use super::member::{self, Member, names};
+use super::topics::{Catalog, SourceTopic};
+use super::{Control, Session, survey};
+
+#[derive(Debug, PartialEq, Eq)]
+enum Remedy {
+    /// The records are still the source's.
+    Continue,
+    /// The topic is deleted here, and created again as a mirror.
+    CopyAgain,
+}
+
+fn remedy(member: &Member, cause: Cause, catalog: &Catalog) -> Remedy {
+    let origin = catalog.origin(member);
+    let has_same_id =
+        origin.is_some_and(|of| of.id.is_some() && of.id == member.mirror.source_topic);
+    match cause {
+        Cause::OtherCluster | Cause::InvalidBatch if origin.is_some() => Remedy::Continue,
+        Cause::Deleted | Cause::Recreated if has_same_id => Remedy::Continue,
+        _ => Remedy::CopyAgain,
+    }
+}
+
+impl Control {
+    pub(super) async fn resync(&self, link: &str, selection: &LinkSelection) -> LinkReport {
+        let (mut stopped, mut findings) = member::chosen(&self.metadata.image(), link, selection);
+        stopped.retain(|member| member.problem().is_some());
+        if findings.is_empty() && !stopped.is_empty() {
+            findings = self
+                .restart(link, &stopped)
+                .await
+                .unwrap_or_else(|finding| vec![finding]);
+        }
+        let done = match stopped.len() {
+            0 => "No chosen mirror has stopped, so nothing has changed.".to_owned(),
+            count => format!("Restarted {}.", counted(count, "mirror")),
+        };
+        report(
+            names(&stopped),
+            findings,
+            &done,
+            "Some mirrors were not restarted.",
+        )
+    }
+
+    async fn restart(
+        &self,
+        link: &str,
+        stopped: &[Member],
+    ) -> Result<Vec<LinkFinding>, LinkFinding> {
+        let deleted = || {
+            blocker(
+                "LinkDeleted",
+                "",
+                "The link is deleted. Create it again first.",
+            )
+        };
+        let (session, stored) = self.link(link).ok_or_else(deleted)?;
+        let unavailable = |error: crate::client::Error| {
+            blocker(
+                "SourceUnavailable",
+                "",
+                format!("Nothing was discarded: {error}."),
+            )
+        };
+        let source = self.sources.of(link).await.map_err(unavailable)?;
+        let catalog = survey::catalog(&source).await.map_err(unavailable)?;
+        let pinned = stored.source_id.as_deref();
+        if !catalog.is_cluster(pinned) {
+            return Err(blocker("OtherCluster", "", catalog.other_cluster(pinned)));
+        }
+        let mut findings = Vec::new();
+        for member in stopped {
+            let (Phase::Stopped(stop), name) = (&member.mirror.phase, &member.name) else {
+                continue;
+            };
+            let Some(of) = catalog
+                .topics
+                .get(&**name)
+                .filter(|of| !of.leaders.is_empty())
+            else {
+                let message = format!(
+                    "The source has no topic '{name}', so its records here stay. Run `millrace link fail-over`, or delete the topic."
+                );
+                findings.push(blocker("Deleted", name, message));
+                continue;
+            };
+            let outcome = match remedy(member, stop.cause, &catalog) {
+                Remedy::Continue => self.continue_copy(member).await.map(|()| None),
+                Remedy::CopyAgain => self.copy_again(&session, member, of).await.map(Some),
+            };
+            let failed = |why| {
+                Some(blocker(
+                    "NotRestarted",
+                    name,
+                    format!("The mirror '{name}' was not restarted: {why}."),
+                ))
+            };
+            findings.extend(outcome.unwrap_or_else(failed));
+        }
+        Ok(findings)
+    }
+
+    async fn continue_copy(&self, member: &Member) -> Result<(), String> {
+        let from = Default::default();
+        self.move_mirrors(vec![member.moved(Phase::Resyncing { from })])
+            .await?;
+        let member = Member::of(&self.metadata.image(), member.id);
+        self.move_mirrors(member.iter().map(|of| of.moved(Phase::Following)).collect())
+            .await
+    }
+
+    /// After a failure between the two commands, the next poll creates the mirror with the cluster's defaults.
+    async fn copy_again(
+        &self,
+        session: &Session,
+        member: &Member,
+        of: &SourceTopic,
+    ) -> Result<LinkFinding, String> {
+        let (image, name) = (self.metadata.image(), &member.name);
+        let configs = image.configs_of(&ConfigResource::Topic(name.clone()));
+        let factor = image.topics.get(&member.id).and_then(|topic| {
+            i16::try_from(machine::placement::factor_of(
+                &image,
+                topic,
+                topic.partitions.front()?,
+            ))
+            .ok()
+        });
+        self.submit(Command::DeleteTopic { id: member.id }).await?;
+        tracing::warn!(link = %session.name, topic = %name, "a resync has discarded the records of a mirror");
+        self.create_mirror(session, name, of, factor.unwrap_or(1), configs)
+            .await?;
+        let message = format!(
+            "The records of '{name}' here are discarded, and the copy starts again. Groups that are in use here have lost their offsets in it."
+        );
+        Ok(warning("Discarded", name, message))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::topics::tests::catalog;
+    use super::*;
+
+    #[test]
+    fn records_stay_only_where_they_are_known_to_be_the_sources() {
+        let member = Member::example("a", 1, Phase::Following);
+        for (cause, cluster, id, expected) in [
+            (Cause::OtherCluster, "old", 7, Remedy::Continue),
+            (Cause::OtherCluster, "other", 7, Remedy::CopyAgain),
+            (Cause::InvalidBatch, "old", 7, Remedy::Continue),
+            (Cause::Deleted, "old", 7, Remedy::Continue),
+            (Cause::Deleted, "old", 0, Remedy::CopyAgain),
+            (Cause::Recreated, "old", 8, Remedy::CopyAgain),
+            (Cause::Diverged, "old", 7, Remedy::CopyAgain),
+            (Cause::Overtaken, "old", 7, Remedy::CopyAgain),
+        ] {
+            assert_eq!(
+                remedy(&member, cause, &catalog(cluster, &[("a", id, 1)])),
+                expected,
+                "{cause:?}"
+            );
+        }
+    }
+}

@@ -1,0 +1,276 @@
+//! Compares the batches of a mirror with those of its source.
+//!
+//! Only the leader epoch may differ. In a compacted topic each side also compacts at its own time. A record that one side lacks
+//! is then explained if it is a tombstone, is aborted, has no key, or has a later record of its key on either side.
+
+#[cfg(test)]
+mod tests;
+
+use std::collections::{BTreeMap, HashMap, VecDeque};
+use std::hash::{BuildHasher, RandomState};
+
+use model::Offset;
+use model::batch::txn::Marker;
+use model::batch::{Batch, Header, Record};
+
+use super::cursor::is_placeholder;
+
+/// Records that may wait for their explanation at a time. Each takes about 50 bytes.
+const UNEXPLAINED_MAX: usize = 1 << 20;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Difference {
+    /// Only the source has the record.
+    Missing,
+    /// Only the mirror has the record.
+    Extra,
+    Changed,
+    /// Only one side has the record, and there was no room to look for its explanation.
+    Unjudged,
+}
+
+/// The count of one kind of difference, and the first offset that has it.
+pub(super) type Differences = BTreeMap<Difference, (u64, Offset)>;
+
+#[derive(Debug, Default)]
+pub(super) struct Comparison {
+    pub(super) ours: VecDeque<Batch>,
+    pub(super) theirs: VecDeque<Batch>,
+    /// The batches that both sides have.
+    pub(super) shared: u64,
+    is_compacted: bool,
+    /// The records below this offset are compared or left out.
+    done: Offset,
+    differences: Differences,
+    hasher: RandomState,
+    /// By the hash of the key.
+    unexplained: HashMap<u64, (Offset, Difference)>,
+    /// The unexplained records of each open transaction, by producer id.
+    undecided: HashMap<i64, Vec<(u64, Offset)>>,
+    undecided_count: usize,
+}
+
+/// Whether two batches can both be what compaction has left of one batch.
+pub(super) fn agree(ours: &Batch, theirs: &Batch) -> bool {
+    let Some((ours_read, theirs_read)) = records(ours).zip(records(theirs)) else {
+        return false;
+    };
+    ours.header.last_offset() == theirs.header.last_offset()
+        && origin(&ours.header) == origin(&theirs.header)
+        && pairs(ours_read, theirs_read).all(|pair| !matches!(pair, (Some(a), Some(b)) if a != b))
+}
+
+fn origin(header: &Header) -> (i64, i16, i32, [bool; 3]) {
+    let flags = [
+        header.is_transactional(),
+        header.is_control(),
+        header.is_held(),
+    ];
+    (
+        header.producer_id,
+        header.producer_epoch,
+        header.base_sequence,
+        flags,
+    )
+}
+
+fn is_same(a: &Batch, b: &Batch) -> bool {
+    const BEHIND_EPOCH: usize = 16;
+    a.header.base_offset == b.header.base_offset
+        && a.bytes.get(BEHIND_EPOCH..) == b.bytes.get(BEHIND_EPOCH..)
+}
+
+/// `None` if the batch cannot be inflated. A malformed record ends the others.
+fn records(batch: &Batch) -> Option<impl Iterator<Item = Record> + use<>> {
+    let records = match batch.header.record_count {
+        0 => None,
+        _ => Some(broker_partition::records(batch).ok()?),
+    };
+    Some(records.into_iter().flatten().map_while(Result::ok))
+}
+
+/// The records of both sides, by offset.
+fn pairs(
+    ours: impl Iterator<Item = Record>,
+    theirs: impl Iterator<Item = Record>,
+) -> impl Iterator<Item = (Option<Record>, Option<Record>)> {
+    let (mut ours, mut theirs) = (ours.peekable(), theirs.peekable());
+    std::iter::from_fn(move || {
+        let offsets = [ours.peek(), theirs.peek()].map(|next| next.map(|of| of.offset));
+        let next = offsets.into_iter().flatten().min()?;
+        Some((
+            ours.next_if(|of| of.offset == next),
+            theirs.next_if(|of| of.offset == next),
+        ))
+    })
+}
+
+impl Comparison {
+    pub(super) fn new(is_compacted: bool) -> Self {
+        Self {
+            is_compacted,
+            ..Self::default()
+        }
+    }
+
+    /// Leaves out the records below `start`, which a side has deleted.
+    pub(super) fn skip_to(&mut self, start: Offset) {
+        if start > self.done {
+            self.done = start;
+            // Their explanations may be among the deleted records.
+            self.unexplained.clear();
+        }
+    }
+
+    /// Compares until a side needs more batches. A side that `has_ended` gets no more.
+    pub(super) fn advance(&mut self, (ours_has_ended, theirs_has_ended): (bool, bool)) {
+        loop {
+            let done = self.done;
+            for side in [&mut self.ours, &mut self.theirs] {
+                while side
+                    .pop_front_if(|of| of.header.last_offset() < done)
+                    .is_some()
+                {}
+            }
+            match (self.ours.front().cloned(), self.theirs.front().cloned()) {
+                (Some(ours), Some(theirs)) => self.compare(&ours, &theirs),
+                (Some(ours), None) if theirs_has_ended => self.alone(&ours, Difference::Extra),
+                (None, Some(theirs)) if ours_has_ended => self.alone(&theirs, Difference::Missing),
+                _ => return,
+            }
+        }
+    }
+
+    pub(super) fn needs_later_batches(&self) -> bool {
+        !self.unexplained.is_empty()
+    }
+
+    /// Takes a batch from behind the compared range, which can only explain earlier records.
+    pub(super) fn explain_by(&mut self, batch: &Batch) {
+        if self.needs_later_batches() && !batch.header.is_control() {
+            for record in records(batch).into_iter().flatten() {
+                self.supersede(&record);
+            }
+        }
+        self.decide(batch);
+    }
+
+    pub(super) fn finish(mut self) -> Differences {
+        for (offset, kind) in std::mem::take(&mut self.unexplained).into_values() {
+            self.count(kind, offset, 1);
+        }
+        self.differences
+    }
+
+    fn compare(&mut self, ours: &Batch, theirs: &Batch) {
+        let (a, b) = (&ours.header, &theirs.header);
+        if a.last_offset() < b.base_offset {
+            return self.alone(ours, Difference::Extra);
+        }
+        if b.last_offset() < a.base_offset {
+            return self.alone(theirs, Difference::Missing);
+        }
+        let end = a.next_offset().min(b.next_offset());
+        self.shared += 1;
+        if is_same(ours, theirs) {
+            self.explain_by(ours);
+        } else if !self.is_compacted
+            || origin(a) != origin(b)
+            || self.compare_records(ours, theirs, end).is_none()
+        {
+            self.count(Difference::Changed, a.base_offset.max(b.base_offset), 1);
+        }
+        self.done = end;
+    }
+
+    fn compare_records(&mut self, ours: &Batch, theirs: &Batch, end: Offset) -> Option<()> {
+        let range = self.done..end;
+        let within = |record: &Record| range.contains(&record.offset);
+        for pair in pairs(
+            records(ours)?.filter(within),
+            records(theirs)?.filter(within),
+        ) {
+            match pair {
+                (Some(a), Some(b)) if a != b => self.count(Difference::Changed, a.offset, 1),
+                _ if ours.header.is_control() => {}
+                (Some(both), Some(_)) => self.supersede(&both),
+                (Some(only), None) => self.suspect(&ours.header, &only, Difference::Extra),
+                (None, Some(only)) => self.suspect(&theirs.header, &only, Difference::Missing),
+                (None, None) => {}
+            }
+        }
+        self.decide(ours);
+        self.decide(theirs);
+        Some(())
+    }
+
+    fn alone(&mut self, batch: &Batch, kind: Difference) {
+        let (header, done) = (&batch.header, self.done);
+        let first = header.base_offset.max(done);
+        if self.is_compacted && header.is_control() {
+            self.decide(batch);
+        } else if let Some(records) = self.is_compacted.then(|| records(batch)).flatten() {
+            for record in records.filter(|of| of.offset >= done) {
+                self.suspect(header, &record, kind);
+            }
+        } else if !is_placeholder(header) {
+            self.count(
+                kind,
+                first,
+                header.record_count.unsigned_abs().max(1).into(),
+            );
+        }
+        self.done = header.next_offset();
+    }
+
+    /// Only one side has this record.
+    fn suspect(&mut self, header: &Header, record: &Record, kind: Difference) {
+        self.supersede(record);
+        let Some(key) = record.key.as_ref().filter(|_| record.value.is_some()) else {
+            return;
+        };
+        if self.unexplained.len().max(self.undecided_count) >= UNEXPLAINED_MAX {
+            return self.count(Difference::Unjudged, record.offset, 1);
+        }
+        let hash = self.hasher.hash_one(key);
+        self.unexplained.insert(hash, (record.offset, kind));
+        if header.is_transactional() {
+            self.undecided
+                .entry(header.producer_id)
+                .or_default()
+                .push((hash, record.offset));
+            self.undecided_count += 1;
+        }
+    }
+
+    fn supersede(&mut self, record: &Record) {
+        if let Some(key) = &record.key {
+            self.unexplained.remove(&self.hasher.hash_one(key));
+        }
+    }
+
+    fn decide(&mut self, batch: &Batch) {
+        let Some(marker) = Marker::of(batch) else {
+            return;
+        };
+        let records = self
+            .undecided
+            .remove(&marker.producer.id)
+            .unwrap_or_default();
+        self.undecided_count -= records.len();
+        for (hash, offset) in records.into_iter().filter(|_| !marker.is_commit) {
+            if self
+                .unexplained
+                .get(&hash)
+                .is_some_and(|(at, _)| *at == offset)
+            {
+                self.unexplained.remove(&hash);
+            }
+        }
+    }
+
+    fn count(&mut self, kind: Difference, offset: Offset, records: u64) {
+        let (count, first) = self.differences.entry(kind).or_insert((0, offset));
+        (*count, *first) = (count.saturating_add(records), offset.min(*first));
+    }
+}

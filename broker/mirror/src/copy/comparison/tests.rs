@@ -1,0 +1,107 @@
+use model::Epoch;
+use model::batch::txn::Producer;
+use model::batch::{Builder, Kept, place};
+
+use super::super::testing::{batch, build, in_epoch};
+use super::Difference::{Changed, Extra, Missing};
+use super::*;
+
+fn compared(is_compacted: bool, ours: &[Batch], theirs: &[Batch]) -> Comparison {
+    let mut comparison = Comparison::new(is_compacted);
+    comparison.ours.extend(ours.iter().cloned());
+    comparison.theirs.extend(theirs.iter().cloned());
+    comparison.advance((true, true));
+    comparison
+}
+
+fn differences(is_compacted: bool, ours: &[Batch], theirs: &[Batch]) -> Vec<(Difference, i64)> {
+    let found = compared(is_compacted, ours, theirs).finish();
+    found
+        .into_iter()
+        .map(|(kind, (_, first))| (kind, first.0))
+        .collect()
+}
+
+fn without(batch: &Batch, offset: i64) -> Batch {
+    let kept = Kept::of(&batch.header, &batch.payload(), |of| of.offset.0 != offset).unwrap();
+    Batch::parse(&kept.build(kept.payload())).unwrap()
+}
+
+#[test]
+fn only_the_leader_epoch_may_differ() {
+    assert_eq!(differences(false, &[in_epoch(1, 5)], &[in_epoch(9, 5)]), []);
+    let ours = [batch(0, &["a=1"]), batch(1, &["a=2"]), batch(3, &["a=4"])];
+    let theirs = [batch(1, &["a=9"]), batch(2, &["a=3"]), batch(3, &["a=4"])];
+    assert_eq!(
+        differences(false, &ours, &theirs),
+        [(Missing, 2), (Extra, 0), (Changed, 1)]
+    );
+}
+
+#[test]
+fn a_side_waits_for_the_other_until_that_has_ended() {
+    let mut comparison = Comparison::new(false);
+    comparison.ours.push_back(batch(0, &["a=1"]));
+    comparison.advance((true, false));
+    comparison.theirs.push_back(batch(0, &["a=1"]));
+    comparison.advance((true, true));
+    assert_eq!((comparison.shared, comparison.finish().len()), (1, 0));
+}
+
+#[test]
+fn compaction_explains_only_a_record_whose_key_comes_again() {
+    let (first, later) = (batch(0, &["a=1", "b=1"]), batch(2, &["a=2"]));
+    let whole = [first.clone(), later.clone()];
+    assert_eq!(
+        differences(true, &whole, &[without(&first, 0), later.clone()]),
+        []
+    );
+    assert_eq!(
+        differences(true, &[without(&first, 1), later.clone()], &whole),
+        [(Missing, 1)]
+    );
+    let changed = [batch(0, &["a=1", "b=9"]), later];
+    assert_eq!(differences(true, &changed, &whole), [(Changed, 1)]);
+}
+
+#[test]
+fn a_missed_tombstone_is_a_difference() {
+    let (record, tombstone) = (batch(0, &["a=1"]), batch(1, &["a"]));
+    assert_eq!(differences(true, &[record.clone(), tombstone], &[]), []);
+    assert_eq!(differences(true, &[record], &[]), [(Extra, 0)]);
+}
+
+#[test]
+fn a_batch_behind_the_range_explains_a_record() {
+    let mut comparison = compared(true, &[batch(0, &["a=1"])], &[]);
+    assert!(comparison.needs_later_batches());
+    comparison.explain_by(&batch(7, &["a=2"]));
+    assert!(comparison.finish().is_empty());
+}
+
+#[test]
+fn an_abort_explains_its_records_and_a_commit_does_not() {
+    for (is_commit, expected) in [(false, vec![]), (true, vec![(Missing, 0)])] {
+        let data = build(
+            Builder::default().producer(4, 0, 0).transactional(),
+            &["a=1"],
+        );
+        let marker = Marker {
+            producer: Producer { id: 4, epoch: 0 },
+            is_commit,
+            coordinator_epoch: 0,
+            raises_epoch: false,
+        };
+        let marker = Batch::parse(&place(marker.batch(7), Offset(1), Epoch(0))).unwrap();
+        let theirs = [data, marker];
+        assert_eq!(differences(true, &theirs[1..], &theirs), expected);
+    }
+}
+
+#[test]
+fn batches_agree_if_the_records_that_both_have_are_equal() {
+    let whole = batch(0, &["a=1", "b=1"]);
+    assert!(agree(&whole, &without(&whole, 1)));
+    assert!(!agree(&whole, &batch(0, &["a=1", "b=2"])));
+    assert!(!agree(&whole, &batch(0, &["a=1", "b=1", "c=1"])));
+}

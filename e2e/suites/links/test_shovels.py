@@ -1,0 +1,238 @@
+"""Dynamic shovels. `Quick` needs only Millrace, which is then also the remote broker."""
+
+import json
+import subprocess
+from urllib.parse import quote
+
+import pika
+from brokers import Refused
+from case import BACKUP
+from link_case import ALLOW, LinkCase
+from shovelling import PASSWORD, QUORUM, Side, definitions, numbered
+from waiting import IS_SLOW, free_port, until
+
+SMALL = {"x-max-length": 10, "x-overflow": "reject-publish"}
+
+
+class Scenes(LinkCase):
+    """Each scene has a Millrace and a remote broker of either kind."""
+
+    def run_definitions(self, cluster, remote):
+        remote.declare("orders")
+        remote.declare("audited", exchange="amq.topic", key="audit.*")
+        remote.publish("orders", numbered(2000), properties=pika.BasicProperties(delivery_mode=2, headers={"own": 1}, message_id="m"))
+        told = Side(cluster).http("POST", "definitions", definitions("shovels", remote=remote.uri(), closed_port=str(free_port())))
+        self.assertEqual([(of["name"], "AMQP 1.0" in of["reason"]) for of in told["skipped"]], [("bus", True)])
+
+        shop, public = Side(cluster, "shop"), f"amqp://127.0.0.1:{remote.ports()[0]}/{remote.path}"
+        shop.await_shovel("orders", state="running", forwarded=2000, pending=0, src_uri=public, src_queue="orders", type="dynamic")
+        taken = shop.take("orders", 2000)
+        self.assertEqual([body for _, _, body in taken], numbered(2000))
+        properties = taken[0][1]
+        self.assertEqual((properties.message_id, properties.app_id, properties.delivery_mode, properties.headers["own"]), ("m", "moved", 2, 1))
+        (hop,) = properties.headers["x-shovelled"]
+        expected = {"shovel-name": "orders", "shovel-vhost": "shop", "src-uri": public, "dest-uri": "amqp:///shop", "dest-queue": "orders"}
+        self.assertEqual({key: hop[key] for key in expected}, expected)
+        self.assertIn("x-shovelled-timestamp", properties.headers)
+
+        shop.await_shovel("audit", state="running")
+        shop.publish("other", [b"no"], "events")
+        shop.publish("audit.login", [b"x" * 300_000], "events")
+        ((method, _, body),) = remote.take("audited", 1)
+        self.assertEqual((method.routing_key, len(body)), ("audit.login", 300_000))
+
+        shop.http("DELETE", "shovels/vhost/shop/orders/restart")
+        shop.await_shovel("orders", state="running", forwarded=0)
+        shop.http("DELETE", "shovels/vhost/shop/orders")
+        until("the end of the consumer", lambda: remote.counts("orders") == (0, 0))
+
+    def run_full_queue(self, here, remote, gives_back):
+        """A source that drops a message at its third delivery loses none."""
+        remote.declare("from", QUORUM | {"x-delivery-limit": 2})
+        here.declare("small", SMALL)
+        here.publish("small", numbered(10, 900))
+        remote.publish("from", numbered(200))
+        here.shovel("full", src_uri=remote.uri(), src_queue="from", dest_queue="small")
+        here.await_shovel("full", "basic.nack", state="running", blocked_status="blocked", forwarded=0)
+        if gives_back:
+            until("the return of the messages", lambda: remote.counts("from") == (200, 0))
+        self.assertEqual(here.bodies("small", 210), numbered(10, 900) + numbered(200))
+        here.await_shovel("full", blocked_status="running", forwarded=200, pending=0)
+        self.assertEqual((remote.counts("from")[0], here.counts("small")[0]), (0, 0))
+
+
+class Quick(Scenes):
+    def test_a_definitions_file_runs(self):
+        cluster = self.target()
+        self.run_definitions(cluster, Side(cluster, "remote"))
+
+    def test_a_full_queue_loses_nothing_and_keeps_the_order(self):
+        cluster = self.target()
+        self.run_full_queue(Side(cluster), Side(cluster, "remote"), gives_back=IS_SLOW)
+
+    def test_a_message_without_an_exchange_or_a_route_stays_at_the_source(self):
+        here = Side(self.target())
+        here.declare("from")
+        here.publish("from", numbered(50))
+        here.shovel("s", src_queue="from", dest_exchange="later", reconnect_delay=0.1)
+        here.await_shovel("s", "no exchange 'later'", forwarded=0)
+        here.http("PUT", "exchanges/%2F/later", {"type": "fanout"})
+        here.await_shovel("s", "no route", forwarded=0)
+        here.declare("to", exchange="later")
+        self.assertEqual(here.bodies("to", 50), numbered(50))
+
+    def test_a_limit_deletes_the_shovel(self):
+        here = Side(self.target())
+        here.declare("from")
+        here.publish("from", numbered(30))
+        for limit, left in ((0, 30), (7, 23), ("queue-length", 0)):
+            here.shovel("s", src_queue="from", dest_queue="to", src_delete_after=limit, src_prefetch_count=5)
+            here.await_listed("parameters/shovel", "the deletion", lambda listed: not listed)
+            self.assertEqual(here.counts("from"), (left, 0))
+        self.assertEqual(here.bodies("to", 30), numbered(30))
+
+    def test_bad_input_is_refused_without_its_password(self):
+        here = Side(self.cluster(1, {"millrace.links.allow": "127.0.0.1:1"}))
+        here.server.start()
+        for keys, words in (
+            ({"src_uri": "amqp://u:hunter@127.0.0.1:2"}, "millrace.links.allow"),
+            ({"src_uri": "amqps://u:hunter@127.0.0.1:1?cacertfile=ca.pem"}, "refers to a file"),
+            ({"src_uri": "amqp://u:hun/ter@127.0.0.1:1"}, "percent-encode"),
+            ({"src_uri": "amqp:///absent"}, "may not connect to vhost"),
+            ({"src_url": "amqp://u:hunter@127.0.0.1:1"}, "Unrecognised terms"),
+            ({"src_protocol": "amqp10"}, "AMQP 1.0"),
+        ):
+            with self.subTest(keys), self.assertRaisesRegex(Refused, words) as refused:
+                here.shovel("s", src_queue="q", **keys)
+            self.assertNotIn("hun", str(refused.exception))
+        self.assertEqual(here.http("GET", "parameters"), [])
+
+    def test_the_local_end_has_the_present_rights_of_its_author(self):
+        cluster = self.target()
+        here, other = Side(cluster), Side(cluster, "other")
+        here.user("ann", "policymaker", read="^open")
+        for queue in ("open", "closed"):
+            here.declare(queue)
+            here.publish(queue, [queue.encode()])
+            here.shovel(queue, "ann", src_queue=queue, dest_queue="to", reconnect_delay=0.1)
+        with self.assertRaisesRegex(Refused, "may not connect to vhost"):
+            here.shovel("s", "ann", src_uri=f"amqp://guest:guest@/{other.path}", src_queue="q")
+        here.await_shovel("closed", "refused for user 'ann'", state="terminated", forwarded=0)
+        here.await_shovel("open", state="running", forwarded=1)
+        here.permit("ann", read="^$")
+        here.await_shovel("open", "refused for user 'ann'", state="terminated")
+        here.http("DELETE", "users/ann")
+        here.user("ann")
+        for name in ("open", "closed"):
+            here.await_shovel(name, "its author 'ann' is deleted")
+        self.assertEqual(cluster.drain("to"), [b"open"])
+
+    def test_no_password_is_shown_or_stored_and_a_restore_asks_for_it_again(self):
+        store, remote = self.folder(), Side(self.target())
+        old = Side(self.target(settings=store.settings("millrace.object.store.") | BACKUP))
+        keys = {"src_uri": remote.uri(), "src_queue": "from", "dest_queue": "to"}
+        old.shovel("remote", **keys)
+        old.shovel("local", src_queue="a", dest_queue="b")
+        old.await_shovel("remote", state="running")
+        exported = old.http("GET", "definitions")
+        old.http("POST", "definitions", exported)
+        remote.publish("from", [b"first"])
+        self.assertEqual(old.bodies("to", 1), [b"first"])
+        old.server.await_point()
+        texts = [json.dumps([exported, old.http("GET", "parameters"), old.http("GET", "shovels"), old.http("GET", "connections")]).encode()]
+        old.server.running().stop()
+        texts += [file.read_bytes() for file in (*old.server.folder.rglob("*"), *store.path.rglob("*")) if file.is_file()]
+        self.assertFalse([form for form in (PASSWORD, quote(PASSWORD, safe="")) if any(form.encode() in text for text in texts)])
+
+        new = Side(self.restored(store, settings=ALLOW))
+        for name in ("remote", "local"):
+            new.await_shovel(name, "restore is held", state="paused")
+        new.server.millrace("restore", "finish")
+        new.await_shovel("local", state="running")
+        new.await_shovel("remote", "no broker can decrypt", state="paused")
+        new.http("POST", "definitions", exported)
+        new.await_shovel("remote", "has no password", state="paused")
+        new.shovel("remote", paused=True, **keys)
+        new.await_shovel("remote", '"paused": true', state="paused")
+        new.shovel("remote", **keys)
+        remote.publish("from", [b"second"])
+        self.assertEqual(new.bodies("to", 1), [b"second"])
+
+    def test_a_message_that_is_too_large_is_left_and_not_asked_for_again(self):
+        remote, here = Side(self.target()), Side(self.target(settings={"millrace.amqp.message.max.bytes": 100_000}))
+        remote.declare("from")
+        remote.publish("from", [b"small", b"x" * 100_001, b"behind"])
+        here.shovel("s", src_uri=remote.uri(), src_queue="from", dest_queue="to")
+        here.await_shovel("s", "100001 bytes", state="terminated", forwarded=1)
+        until("the return of the messages", lambda: remote.counts("from") == (2, 0))
+        remote.take("from", 1)
+        here.http("DELETE", "shovels/vhost/%2F/s/restart")
+        self.assertEqual(here.bodies("to", 2), [b"small", b"behind"])
+
+    def test_a_shovel_runs_on_one_broker_and_moves_when_that_ends(self):
+        remote, here = Side(self.target()), Side(self.target(3))
+        remote.declare("from")
+        here.declare("to", QUORUM)
+        here.shovel("s", src_uri=remote.uri(), src_queue="from", dest_queue="to", src_prefetch_count=20)
+        for start, end in ((0, "stop"), (3000, "kill")):
+            node = here.await_shovel("s", state="running")["node"]
+            self.assertEqual(remote.counts("from")[1], 1)
+            broker = here.server.brokers[int(node.removeprefix("millrace-").split("@")[0])]
+            remote.publish("from", numbered(3000, start))
+            getattr(broker, end)()
+            self.assertNotEqual(here.await_shovel("s", state="running")["node"], node)
+            last = b"%d" % (start + 2999)
+            bodies = [body for _, _, body in here.take_until("to", lambda taken, last=last: taken[-1][2] == last)]
+            self.assertEqual(bodies if end == "stop" else list(dict.fromkeys(bodies)), numbered(3000, start))
+            broker.start()
+            here.await_shovel("s", state="running", node=node)
+
+
+class WithRabbit(Scenes):
+    def test_a_definitions_file_runs(self):
+        self.run_definitions(self.target(), Side(self.rabbit()))
+
+    def test_a_full_queue_does_not_use_up_the_delivery_limit(self):
+        self.run_full_queue(Side(self.target()), Side(self.rabbit()), gives_back=True)
+
+    def test_nothing_is_lost_when_either_end_is_blocked_or_killed(self):
+        rabbit = self.rabbit()
+        here, remote = Side(self.target()), Side(rabbit)
+        remote.declare("there", QUORUM)
+        here.declare("out")
+        here.shovel("out", src_queue="out", dest_uri=remote.uri(), dest_queue="there", src_prefetch_count=50)
+        here.shovel("back", src_uri=remote.uri(), src_queue="there", dest_queue="in", src_prefetch_count=50)
+        here.await_shovel("back", state="running")
+        here.publish("out", numbered(5000))
+        rabbit.kill()
+        here.await_shovel("out", "destination", state="terminated")
+        here.publish("out", numbered(10, 5000))
+        rabbit.settings["disk_free_limit.absolute"] = "900000GB"
+        rabbit.start()
+        here.await_shovel("out", state="running", blocked_status="blocked")
+        rabbit.kill()
+        rabbit.settings["disk_free_limit.absolute"] = "50MB"
+        rabbit.start()
+        bodies = [body for _, _, body in here.take_until("in", lambda taken: taken[-1][2] == b"5009")]
+        self.assertEqual(list(dict.fromkeys(bodies)), numbered(5010))
+
+    def test_tls_is_verified_and_a_stream_continues_at_its_offset(self):
+        folder, port = self.scratch(), free_port()
+        names = "-subj /CN=rabbit -addext subjectAltName=IP:127.0.0.1 -addext basicConstraints=CA:FALSE"
+        command = f"openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout key -out crt {names}"
+        subprocess.run(command.split(), cwd=folder, check=True, capture_output=True)
+        tls = {"listeners.ssl.default": f"127.0.0.1:{port}", "ssl_options.certfile": folder / "crt", "ssl_options.keyfile": folder / "key"}
+        here, remote = Side(self.target()), Side(self.rabbit(tls | {"ssl_options.verify": "verify_none"}))
+        remote.declare("log", {"x-queue-type": "stream"})
+        remote.publish("log", numbered(100))
+        keys = {"src_uri": f"amqps://127.0.0.1:{port}?verify=verify_none", "src_queue": "log", "src_consumer_args": {"x-stream-offset": "first"}, "dest_queue": "to"}
+        here.shovel("s", **keys)
+        here.await_shovel("s", "TLS handshake", state="terminated")
+        here.shovel("s", src_ca_certificate=(folder / "crt").read_text(), **keys)
+        here.await_shovel("s", forwarded=100, pending=0)
+        listed = remote.await_listed("connections", "the shovel's connection", lambda listed: any(of.get("ssl") for of in listed))
+        (name,) = (of["name"] for of in listed if of.get("ssl"))
+        remote.http("DELETE", f"connections/{quote(name)}")
+        here.await_shovel("s", "CONNECTION_FORCED")
+        remote.publish("log", numbered(100, 100))
+        self.assertEqual(here.bodies("to", 200), numbered(200))
