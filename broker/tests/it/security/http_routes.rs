@@ -104,7 +104,8 @@ async fn each_route_serves_the_roles_of_its_row() {
     }
     let admin = paths(&broker::admin::described_routes())
         .into_iter()
-        .chain(["/v1/security", "/v1/recovery"].map(str::to_owned))
+        .chain(["/v1/security", "/v1/recovery", "/v1/handover"].map(str::to_owned))
+        .chain(["promote", "fail-over"].map(|order| format!("/v1/standby/{order}")))
         .chain(["", "/finish", "s", "s/{id}"].map(|end| format!("/v1/restore{end}")));
     let management = paths(&broker::management::described_routes()).into_iter();
     let all = admin
