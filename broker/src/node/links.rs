@@ -86,7 +86,7 @@ pub(super) fn for_admin(
 /// The dry run of a link without its credentials.
 ///
 /// # Errors
-/// The answer of the admin API.
+/// The name or the spec is invalid. The error is the admin API's answer.
 pub fn check_link(name: &str, spec: &LinkSpec) -> Result<(), ErrorBody> {
     let checked = match admin::check_link_spec(name, spec)? {
         Kind::Kafka => Mirrors::validate(spec, None),

@@ -247,9 +247,9 @@ async fn answer(State(opening): State<Opening>, request: Request) -> Response {
     }
 }
 
-/// Whether the request may change something that a standby takes over. The brokers can be run also during a handover.
+/// Whether the request may change something that a standby takes over. Requests that manage the brokers also pass during a handover.
 fn writes_data(method: &Method, path: &str) -> bool {
-    const OF_BROKERS: [&str; 10] = [
+    const BROKER_SUBJECTS: [&str; 10] = [
         "backup",
         "backups",
         "brokers",
@@ -262,5 +262,5 @@ fn writes_data(method: &Method, path: &str) -> bool {
         "shards",
     ];
     let subject = path.split('/').nth(2).unwrap_or_default();
-    !method.is_safe() && !OF_BROKERS.contains(&subject)
+    !method.is_safe() && !BROKER_SUBJECTS.contains(&subject)
 }

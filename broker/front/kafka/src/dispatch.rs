@@ -64,7 +64,7 @@ pub(crate) struct Call {
 }
 
 impl Call {
-    /// How far this client reads. A link of another cluster also copies the records that wait for their time.
+    /// The limit of this client's reads. A link of another cluster also reads delayed records that are not due yet.
     pub(crate) fn read_limit(&self, is_committed: bool) -> broker_partition::Limit {
         use broker_partition::Limit;
         match self.client_id.as_deref() {

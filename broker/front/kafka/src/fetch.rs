@@ -151,7 +151,7 @@ impl Serve for Request {
 }
 
 /// Asks once for each run of partitions of one topic. A fetch in a follower's name needs `ClusterAction`, as in Kafka.
-/// One in a link's name shows waiting records, so it also needs `DescribeConfigs`.
+/// A fetch with a link's client id shows delayed records early, so it also needs `DescribeConfigs`.
 fn refuse_denied(
     watched: &mut [Watched],
     wanted: &[Wanted],

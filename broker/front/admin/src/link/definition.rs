@@ -12,7 +12,7 @@ use crate::error::Failure;
 /// The rules that links of both kinds share. `millrace check` applies them too.
 ///
 /// # Errors
-/// The answer of the admin API.
+/// The name or the spec is invalid. The error is the admin API's answer.
 pub fn check_link_spec(name: &str, spec: &LinkSpec) -> Result<Kind, ErrorBody> {
     link::check_name(name).map_err(|refusal| Failure::invalid("name", refusal.to_string()))?;
     // A spec is shown, exported and backed up.

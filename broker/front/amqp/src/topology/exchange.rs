@@ -105,7 +105,7 @@ fn in_use(client: &Client, name: String) -> Error {
 fn kind(kind: &str) -> Result<ExchangeKind, Error> {
     Ok(match kind {
         "direct" => ExchangeKind::Direct,
-        // RabbitMQ's federation declares the second at its upstream. The downstream checks the hops itself.
+        // RabbitMQ's federation declares `x-federation-upstream` at its upstream. The downstream checks the hops itself.
         "fanout" | "x-federation-upstream" => ExchangeKind::Fanout,
         "topic" => ExchangeKind::Topic,
         "headers" => ExchangeKind::Headers,

@@ -21,7 +21,7 @@ pub(super) struct HandOver {
     cancel: bool,
 }
 
-/// Asks again and again, and tells each new problem once.
+/// The state of a verb that polls. It prints each new problem once.
 #[derive(Default)]
 struct Waiting {
     told: Option<String>,
