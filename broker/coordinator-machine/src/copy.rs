@@ -17,6 +17,8 @@ pub struct OffsetCopy {
     pub offsets: Vec<CopiedOffset>,
     /// The group's first member is about to join. The offsets become the group's own, so no later copy changes them.
     pub is_last: bool,
+    /// The topic was copied anew. A group in use gets the offsets as its own, except where it has committed since.
+    pub is_restart: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -65,12 +67,13 @@ impl State {
         copy: OffsetCopy,
         now_ms: i64,
     ) -> (Vec<Record>, CopyOutcome) {
-        if self.is_in_use(group) {
+        if !copy.is_restart && self.is_in_use(group) {
             let own = self.offsets(group);
             let own = own.map(|(_, partition, of)| (of.topic_id, partition, of.offset));
             return (Vec::new(), CopyOutcome::InUse(own.collect()));
         }
-        let leader_epoch = if copy.is_last { NO_EPOCH } else { COPIED };
+        let is_own = copy.is_last || copy.is_restart;
+        let leader_epoch = if is_own { NO_EPOCH } else { COPIED };
         let record = |mut given: CopiedOffset| {
             if given.metadata.len() > self.config.offset_metadata_max_bytes {
                 given.metadata = "".into();
@@ -82,7 +85,11 @@ impl State {
                 std::cmp::Ordering::Equal => given.metadata == before.metadata,
                 std::cmp::Ordering::Greater => false,
             };
-            if !copy.is_last && before.is_some_and(stays) {
+            let is_kept = match copy.is_restart {
+                true => before.is_some_and(|of| of.leader_epoch != COPIED),
+                false => !copy.is_last && before.is_some_and(stays),
+            };
+            if is_kept {
                 return None;
             }
             Some(Record::Offset {

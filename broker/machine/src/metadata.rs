@@ -260,7 +260,7 @@ impl Image {
             }
             Command::Archive(request) => archive::carry_out(self, request, now_ms),
             Command::Restore(request) => restore::carry_out(self, request, now_ms),
-            Command::Link(request) => link::carry_out(self, request),
+            Command::Link(request) => link::carry_out(self, request, now_ms),
             Command::Recovery(request) => Ok(recovery::carry_out(self, request)),
             Command::Rebalance(request) => rebalance::carry_out(self, request, now_ms),
             Command::SetApplied {

@@ -63,7 +63,7 @@ use protocol::Question;
 /// An action is offered to each new controller for this long.
 const CONTROLLER_TIMEOUT: Duration = Duration::from_secs(20);
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);
-const SUBMIT_PATIENCE: Duration = Duration::from_secs(5);
+const SUBMIT_PATIENCE: Duration = Duration::from_secs(15);
 
 pub(crate) struct Control {
     config: Arc<broker_config::Config>,
@@ -172,8 +172,9 @@ impl Control {
         );
         let reply = loop {
             let reply = self.metadata.submit_as_leader(command.clone()).await;
-            let is_controller = self.metadata.controller() == Some(this);
-            if reply.is_ok() || !is_controller || Instant::now() >= deadline {
+            // An election may confirm this broker.
+            let is_replaced = self.metadata.controller().is_some_and(|of| of != this);
+            if reply.is_ok() || is_replaced || Instant::now() >= deadline {
                 break reply;
             }
             sleep(RETRY_INTERVAL).await;
@@ -187,9 +188,22 @@ impl Control {
     }
 
     async fn move_mirrors(&self, moves: Vec<Move>) -> Result<(), String> {
-        match moves.is_empty() {
+        if moves.is_empty() {
+            return Ok(());
+        }
+        let request = link::Request::Move(moves.clone());
+        let outcome = self.submit(link_command(request)).await;
+        // A command that was carried out without an answer is refused when it is offered again.
+        let image = self.metadata.image();
+        let has_moved = |step: &Move| {
+            let mirror = image.links.mirrors.get(&step.topic);
+            mirror.is_some_and(|of| {
+                of.phase_epoch == step.phase_epoch.wrapping_add(1) && of.phase == step.to
+            })
+        };
+        match moves.iter().all(has_moved) {
             true => Ok(()),
-            false => self.submit(link_command(link::Request::Move(moves))).await,
+            false => outcome,
         }
     }
 
@@ -205,13 +219,15 @@ impl Control {
             action,
             selection: selection.clone(),
         };
-        let deadline = Instant::now() + CONTROLLER_TIMEOUT;
-        while Instant::now() < deadline && !self.stop.is_cancelled() {
+        // The time runs from the first failure, because the first controller may have worked for long.
+        let mut deadline: Option<Instant> = None;
+        while deadline.is_none_or(|at| Instant::now() < at) && !self.stop.is_cancelled() {
             if let Some(controller) = self.metadata.controller()
                 && let Some(report) = self.ask_while_controller(controller, &question).await
             {
                 return Ok(report);
             }
+            deadline.get_or_insert_with(|| Instant::now() + CONTROLLER_TIMEOUT);
             sleep(RETRY_INTERVAL).await;
         }
         Err(

@@ -101,6 +101,8 @@ class FromMillrace(LinkCase):
         self.assertEqual(register(cluster, "orders-value", **order), order_id)
         with self.assertRaises(Refused):
             register(cluster, "own", '"bytes"')
+        with self.assertRaises(Refused):
+            register(cluster, "own", '"bytes"', id=99)
         register(source, "orders-value", '"string"')
         registry(source, "DELETE", "/subjects/orders-value/versions/1")
         registry(source, "PUT", "/config", {"compatibility": "FULL"})
@@ -114,10 +116,6 @@ class FromMillrace(LinkCase):
         source.topic("late")
         self.assertIn("late", await_finding(link, "NotMirrored")["message"])
         self.assertEqual((link.status()["state"], registry(cluster, "GET", "/mode")), ("promoted", {"mode": "READWRITE"}))
-        # A controller that ends right after the promotion leaves this mode behind.
-        registry(cluster, "PUT", "/mode?force=true", {"mode": "IMPORT"})
-        self.assertTrue(link.act("promote")["is_ok"])
-        self.assertEqual(registry(cluster, "GET", "/mode"), {"mode": "READWRITE"})
         Link(cluster, "old", kafka_spec(source)).put()
         await_values(cluster, "late", [])
 
@@ -174,6 +172,35 @@ class FromMillrace(LinkCase):
         with member(cluster, "billing", "orders") as consumer:
             self.assertEqual(next_record(consumer).offset(), 4)
         self.assertEqual(await_finding(link, "StaleOffsets")["subject"], "billing")
+
+    def test_a_read_only_registry_is_read_only_again_after_the_promotion(self) -> None:
+        source, cluster = self.source("orders"), self.target()
+        register(source, "orders-value", '"long"')
+        registry(cluster, "PUT", "/mode", {"mode": "READONLY"})
+        link = Link(cluster, "old", kafka_spec(source, registry=registry_url(source))).put()
+        until("the schemas", lambda: schemas(cluster) == schemas(source))
+        link.await_state("following")
+        self.assertTrue(link.act("promote")["is_ok"])
+        self.assertEqual(registry(cluster, "GET", "/mode"), {"mode": "READONLY"})
+
+    def test_a_group_in_use_reads_a_discarded_mirror_from_its_start(self) -> None:
+        source, cluster = self.source("orders"), self.target()
+        commit(source, "billing", "orders", 4)
+        link = Link(cluster, "old", kafka_spec(source)).put()
+        link.await_state("following")
+        with member(cluster, "billing", "orders") as consumer:
+            self.assertEqual(next_record(consumer).offset(), 4)
+        link.act("pause")
+        admin = AdminClient(source.kafka)
+        admin.delete_topics(["orders"])["orders"].result(DEADLINE_S)
+        source.topic("orders")
+        source.produce("orders", numbered(100, 110))
+        link.act("resume")
+        self.assertEqual(await_stop(link, "orders"), "Recreated")
+        self.assertTrue(link.act("resync")["is_ok"])
+        await_values(cluster, "orders", numbered(100, 110))
+        with member(cluster, "billing", "orders") as consumer:
+            self.assertEqual(next_record(consumer).value(), b"100")
 
     def test_a_group_waits_for_an_offset_in_an_open_transaction(self) -> None:
         source, cluster = self.source("orders"), self.target()

@@ -295,7 +295,11 @@ impl Group {
             metadata: "".into(),
             may_rewind,
         }];
-        let reply = self.run(Command::Copy(crate::OffsetCopy { offsets, is_last }));
+        let reply = self.run(Command::Copy(crate::OffsetCopy {
+            offsets,
+            is_last,
+            is_restart: false,
+        }));
         let committed = self.state.committed("g", "t", 0);
         assert!(committed.is_none_or(|of| of.shown_leader_epoch() == -1));
         let is_stored = reply == Some(Reply::Copy(crate::CopyOutcome::Stored));
@@ -330,5 +334,27 @@ fn a_commit_a_member_or_the_last_copy_ends_the_copying() {
         assert_eq!(group.copy(30, true, false), (false, Some(20)));
         group.fail_over();
         assert_eq!(group.copy(30, true, true), (false, Some(20)));
+    }
+}
+
+#[test]
+fn a_restart_gives_a_group_in_use_an_offset_unless_it_has_one_in_the_new_topic() {
+    let mut group = Group::unknown();
+    group.copy(20, true, true);
+    for offset in [3, 7] {
+        let offsets = vec![crate::CopiedOffset {
+            topic: "t".into(),
+            topic_id: TopicId("00000000000000000000000000000099".parse().unwrap()),
+            partition: 0,
+            offset,
+            metadata: "".into(),
+            may_rewind: true,
+        }];
+        group.run(Command::Copy(crate::OffsetCopy {
+            offsets,
+            is_last: false,
+            is_restart: true,
+        }));
+        assert_eq!(group.copy(30, true, false), (false, Some(3)));
     }
 }

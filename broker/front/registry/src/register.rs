@@ -49,6 +49,12 @@ async fn register(call: Call, Body(given, _memory): Body<Given>) -> Result<Json<
             Judgement::Known(number) => {
                 return View::of(&call, &image, subject, number).await.map(Json);
             }
+            // The source may give out any id next, so the link must stay the only writer.
+            Judgement::New(_) if image.links.import.is_some() => {
+                return Err(Failure::not_permitted(
+                    "A link copies the schemas of another registry. Register the schema there, or promote the link first",
+                ));
+            }
             Judgement::New(registration) => registration,
         };
         match call

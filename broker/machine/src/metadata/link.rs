@@ -9,6 +9,7 @@
 //!
 //! A mirror takes no client's write before [`Phase::Promoted`], and no batch of the source from then on.
 
+mod import;
 mod mirrors;
 mod phases;
 mod producers;
@@ -24,6 +25,7 @@ use uuid::Uuid;
 use super::command::Assignment;
 use super::feature::Level;
 
+pub use import::Import;
 pub(super) use mirrors::{check_writable, protect};
 pub(super) use phases::stop_after_cut;
 pub(super) use producers::leave_parents_ids;
@@ -43,6 +45,9 @@ pub struct Links {
     /// The first producer id that was handed out after the first Kafka link. It is a random number above 2^48, so no source
     /// has the ids from here to [`super::image::Image::next_producer_id`].
     pub own_producers_from: Option<i64>,
+    /// Set while the links hold the schema registry.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub import: Option<Import>,
 }
 
 /// Credentials, encrypted with a key that only the brokers' disks have. A backup has no such key.
@@ -217,6 +222,10 @@ pub enum Request {
         link: u64,
         copied_up_to_ms: i64,
     },
+    /// Puts the schema registry into the mode `IMPORT`, and sets [`Links::import`].
+    BeginImport,
+    /// Gives the registry its former mode. It changes nothing without [`Links::import`].
+    EndImport,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

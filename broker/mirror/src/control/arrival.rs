@@ -14,6 +14,7 @@ use futures::stream::{self, StreamExt as _};
 use kafka_wire::ErrorCode;
 use machine::metadata::image::Image;
 use machine::metadata::link::Link;
+use model::TopicPartition;
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
@@ -28,21 +29,32 @@ const STEP_TIMEOUT: Duration = Duration::from_secs(3);
 const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 const ENDS_AT_ONCE: usize = 64;
 const NOTES_MAX: usize = 100;
+/// A group stops waiting for mirrors that have copied nothing for this long.
+const STUCK_AFTER: Duration = Duration::from_secs(20);
+const WAITS_MAX: usize = 10_000;
+
+/// The partitions for which a group waits, each with its end. An offline one has none.
+type Lacking = Vec<(TopicPartition, Option<i64>)>;
+type Key = (u64, GroupId);
 
 /// Findings about the groups that have arrived at this broker, by link and group.
 #[derive(Default)]
-pub(super) struct Arrivals(Mutex<BTreeMap<(u64, GroupId), LinkFinding>>);
+pub(super) struct Arrivals {
+    notes: Mutex<BTreeMap<Key, LinkFinding>>,
+    /// With the time of the last change.
+    waits: Mutex<BTreeMap<Key, (Lacking, Instant)>>,
+}
 
 impl Arrivals {
     pub(super) fn findings(&self, link: u64) -> Vec<LinkFinding> {
-        let notes = self.0.lock();
+        let notes = self.notes.lock();
         let of_link = notes.iter().filter(|((own, _), _)| *own == link);
         of_link.map(|(_, finding)| finding.clone()).collect()
     }
 
     fn note(&self, link: u64, group: &GroupId, reason: &str, message: &str) {
         let finding = warning(reason, group, message);
-        let mut notes = self.0.lock();
+        let mut notes = self.notes.lock();
         if notes
             .insert((link, group.clone()), finding.clone())
             .as_ref()
@@ -56,7 +68,24 @@ impl Arrivals {
     }
 
     fn clear(&self, link: u64, group: &GroupId) {
-        self.0.lock().remove(&(link, group.clone()));
+        let key = (link, group.clone());
+        self.notes.lock().remove(&key);
+        self.waits.lock().remove(&key);
+    }
+
+    /// Whether the group has waited for the same ends for [`STUCK_AFTER`].
+    fn is_stuck(&self, link: u64, group: &GroupId, lacking: Lacking, now: Instant) -> bool {
+        let (key, mut waits) = ((link, group.clone()), self.waits.lock());
+        if let Some((before, since)) = waits.get(&key)
+            && *before == lacking
+        {
+            return now.duration_since(*since) >= STUCK_AFTER;
+        }
+        if waits.len() >= WAITS_MAX {
+            waits.pop_first();
+        }
+        waits.insert(key, (lacking, now));
+        false
     }
 }
 
@@ -99,8 +128,9 @@ impl Control {
             };
             let waits = |why: &str| {
                 if is_join {
-                    let message =
-                        format!("The members of the group '{group}' wait here, because {why}.");
+                    let message = format!(
+                        "The members of the group '{group}' wait here, because {why}. To start them at the last copied offsets, pause the link."
+                    );
                     self.arrivals
                         .note(session.id, group, "GroupWaits", &message);
                 }
@@ -109,13 +139,26 @@ impl Control {
             match newest {
                 Ok(positions) if positions.is_empty() => self.arrivals.clear(session.id, group),
                 Ok(positions) => {
-                    let (ends, has_arrived) = self.await_mirrors(&positions).await;
-                    if is_join && !has_arrived {
+                    let ends = self.await_mirrors(&positions).await;
+                    let lacking = lacking(&ends, &positions);
+                    let has_arrived = lacking.is_empty();
+                    let is_early = is_join && !has_arrived;
+                    if is_early
+                        && !(self.arrivals).is_stuck(session.id, group, lacking, Instant::now())
+                    {
                         return waits("the mirrors have not reached its offsets at the source");
                     }
                     all.extend(capped(positions, &ends, &[]));
                     sources.extend(is_join.then_some(session.id));
-                    self.arrivals.clear(session.id, group);
+                    if is_early {
+                        let message = format!(
+                            "The group '{group}' got its first member here before the mirrors had reached its offsets, because they copy nothing. It repeats the records from their ends on. On an offline partition it starts at the last copied offset, or else by auto.offset.reset."
+                        );
+                        self.arrivals
+                            .note(session.id, group, "StaleOffsets", &message);
+                    } else if has_arrived {
+                        self.arrivals.clear(session.id, group);
+                    }
                 }
                 Err(error) if is_passing(&error) => return waits(&error.to_string()),
                 Err(error) if is_join => {
@@ -134,6 +177,7 @@ impl Control {
         let copy = GroupCopy {
             group: group.to_string(),
             positions: all,
+            is_restart: false,
         };
         self.store_group(copy, is_join)
             .await
@@ -174,8 +218,8 @@ impl Control {
             .unwrap_or_else(|_| Err(late()))
     }
 
-    /// The mirrors' ends, and whether they have reached all of the offsets.
-    async fn await_mirrors(&self, positions: &[Position]) -> (Ends, bool) {
+    /// The mirrors' ends, once they have reached all of the offsets or the time is up.
+    pub(super) async fn await_mirrors(&self, positions: &[Position]) -> Ends {
         let deadline = Instant::now() + STEP_TIMEOUT;
         let mut ends = Ends::new();
         loop {
@@ -194,7 +238,7 @@ impl Control {
             ends.extend(answers.into_iter().flatten());
             let has_arrived = positions.iter().all(|of| has_reached(&ends, of));
             if has_arrived || Instant::now() >= deadline {
-                return (ends, has_arrived);
+                return ends;
             }
             sleep(RETRY_INTERVAL).await;
         }
@@ -204,6 +248,13 @@ impl Control {
 fn has_reached(ends: &Ends, position: &Position) -> bool {
     ends.get(&position.partition)
         .is_some_and(|end| *end >= position.source_offset)
+}
+
+fn lacking(ends: &Ends, positions: &[Position]) -> Lacking {
+    let behind = positions.iter().filter(|of| !has_reached(ends, of));
+    behind
+        .map(|of| (of.partition, ends.get(&of.partition).copied()))
+        .collect()
 }
 
 /// The source answers, and will have the group's offsets in a moment.
@@ -220,4 +271,24 @@ fn is_passing(error: &Error) -> bool {
             UnstableOffsetCommit,
         ],
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_group_waits_only_while_its_mirrors_advance() {
+        let (arrivals, group, began) = (Arrivals::default(), GroupId::from("g"), Instant::now());
+        let is_stuck = |end: i64, seconds: u64| {
+            let lacking = vec![(TopicPartition::default(), Some(end))];
+            arrivals.is_stuck(1, &group, lacking, began + Duration::from_secs(seconds))
+        };
+        assert!(!is_stuck(5, 0));
+        assert!(!is_stuck(6, 30));
+        assert!(!is_stuck(6, 49));
+        assert!(is_stuck(6, 50));
+        arrivals.clear(1, &group);
+        assert!(!is_stuck(6, 99));
+    }
 }

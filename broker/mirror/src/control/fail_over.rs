@@ -69,7 +69,7 @@ impl Control {
             findings = last_lag(&self.status_here(link), &unpromoted);
             findings.extend(self.settle(link, &unpromoted).await);
         }
-        self.end_import_after(link).await;
+        self.end_import().await;
         let done = format!(
             "Failed over {}. Producers can write here now.",
             counted(chosen.len(), "topic")

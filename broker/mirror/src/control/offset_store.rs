@@ -85,7 +85,11 @@ impl Control {
             .into_iter()
             .map(offset)
             .collect::<Option<_>>()?;
-        let command = Command::Copy(OffsetCopy { offsets, is_last });
+        let command = Command::Copy(OffsetCopy {
+            offsets,
+            is_last,
+            is_restart: copy.is_restart,
+        });
         match self.coordinators.submit(&copy.group.into(), command).await {
             Ok(Reply::Copy(CopyOutcome::Stored)) => Some(Stored::Done),
             Ok(Reply::Copy(CopyOutcome::InUse(own))) => Some(Stored::InUse(own)),

@@ -32,6 +32,19 @@ pub(super) struct Position {
 pub(super) struct GroupCopy {
     pub(super) group: String,
     pub(super) positions: Vec<Position>,
+    /// For a group that is in use here, after a resync has discarded the topic.
+    pub(super) is_restart: bool,
+}
+
+impl GroupCopy {
+    /// Stores nothing. The answer tells whether the group is in use, and its offsets.
+    pub(super) fn query(group: String) -> Self {
+        Self {
+            group,
+            positions: Vec::new(),
+            is_restart: false,
+        }
+    }
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -206,22 +219,26 @@ impl Control {
                 ));
             }
             if positions != before {
-                due.push(GroupCopy { group, positions });
+                due.push(GroupCopy {
+                    group,
+                    positions,
+                    is_restart: false,
+                });
             } else if !positions.is_empty() {
                 sent.insert(group, positions);
             }
         }
         // A released group is only compared. It may have been deleted here, and must not come back.
         let asked = due.iter().map(|copy| match is_released(&copy.group) {
-            true => GroupCopy {
-                group: copy.group.clone(),
-                positions: Vec::new(),
-            },
+            true => GroupCopy::query(copy.group.clone()),
             false => copy.clone(),
         });
         let mut answers = self.store_offsets(asked.collect()).await;
         let mut released: Vec<Arc<str>> = Vec::new();
-        for GroupCopy { group, positions } in due {
+        for GroupCopy {
+            group, positions, ..
+        } in due
+        {
             match answers.remove(&group) {
                 None => findings.push(blocker(
                     "OffsetsNotCopied",

@@ -51,8 +51,7 @@ impl Control {
                 findings.retain(|finding| !finding.is_blocking);
             }
         }
-        // A former controller may have ended between the promotion and this step.
-        self.end_import_after(link).await;
+        self.end_import().await;
         let done = format!(
             "Promoted {}. Producers write here now.",
             counted(chosen.len(), "topic")
@@ -125,7 +124,6 @@ impl Control {
         let (mut warnings, repeats_schemas) = promotion.prepare().await?;
 
         let until_ms = self.metadata.now_ms() + ABANDONED_AFTER_MS;
-        let deadline = Instant::now() + PAUSE_MAX;
         let pausing = promotion
             .members
             .iter()
@@ -133,6 +131,8 @@ impl Control {
         self.move_mirrors(pausing.collect())
             .await
             .map_err(not_logged)?;
+        // Writes go on until the command is carried out.
+        let deadline = Instant::now() + PAUSE_MAX;
         promotion.members = member::renewed(&self.metadata.image(), &promotion.members);
         let checking = Box::pin(promotion.check_paused(deadline - PAUSE_MARGIN, repeats_schemas));
         let late = |_| {

@@ -24,7 +24,9 @@ const GRACE: Duration = Duration::from_secs(1);
 const LAST_COPY_AFTER: Duration = Duration::from_secs(3);
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(4);
 const SOURCE_POLL_INTERVAL: Duration = Duration::from_millis(250);
-const PROGRESS_POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// Writes wait meanwhile, so the interval starts short and doubles.
+const PROGRESS_POLL_MIN: Duration = Duration::from_millis(2);
+const PROGRESS_POLL_MAX: Duration = Duration::from_millis(50);
 
 /// The error has at least one blocking finding.
 pub(super) type Checked<T> = Result<T, Vec<LinkFinding>>;
@@ -140,9 +142,13 @@ impl Promotion<'_> {
         if has_grown || finding::blocks(&warnings) {
             warnings = self.copy_offsets(&last).await;
         }
-        warnings.extend(self.readers().await);
+        let (readers, catalog) = tokio::join!(
+            Box::pin(self.readers()),
+            Box::pin(survey::catalog(&self.source))
+        );
+        warnings.extend(readers);
         warnings.extend(schemas);
-        let catalog = survey::catalog(&self.source).await.map_err(unavailable)?;
+        let catalog = catalog.map_err(unavailable)?;
         warnings.extend(readiness::same_topics(members, &catalog));
         warnings.extend(readiness::stood_still(&ends, &self.ends().await?));
         Ok((progress, passed(warnings)?))
@@ -174,6 +180,7 @@ impl Promotion<'_> {
         deadline: Instant,
         check: &(dyn Fn(&Progress) -> Vec<LinkFinding> + Sync),
     ) -> Checked<Progress> {
+        let mut interval = PROGRESS_POLL_MIN;
         loop {
             let progress = match seals {
                 true => self.control.seal(&self.members).await,
@@ -190,7 +197,8 @@ impl Promotion<'_> {
             if Instant::now() >= deadline {
                 return Err(findings);
             }
-            sleep(PROGRESS_POLL_INTERVAL).await;
+            sleep(interval).await;
+            interval = (interval * 2).min(PROGRESS_POLL_MAX);
         }
     }
 

@@ -1,14 +1,22 @@
 //! Restarts stopped mirrors. It is the only action that discards records.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use api::admin::{LinkFinding, LinkReport, LinkSelection};
 use machine::metadata::command::Command;
 use machine::metadata::image::ConfigResource;
 use machine::metadata::link::{Cause, Phase};
+use model::TopicId;
 
-use super::finding::{blocker, counted, report, warning};
+use super::finding::{blocker, counted, listed, report, warning};
 use super::member::{self, Member, names};
+use super::offsets::{GroupCopy, Position, Stored};
 use super::topics::{Catalog, SourceTopic};
 use super::{Control, Session, survey};
+use crate::client::Source;
+
+/// The groups that are in use here, by the topics in which they have offsets.
+type Readers = BTreeMap<TopicId, BTreeSet<String>>;
 
 #[derive(Debug, PartialEq, Eq)]
 enum Remedy {
@@ -26,6 +34,17 @@ fn remedy(member: &Member, cause: Cause, catalog: &Catalog) -> Remedy {
         Cause::OtherCluster | Cause::InvalidBatch if origin.is_some() => Remedy::Continue,
         Cause::Deleted | Cause::Recreated if has_same_id => Remedy::Continue,
         _ => Remedy::CopyAgain,
+    }
+}
+
+/// The source's first offset in each partition.
+async fn starts(source: &Source, catalog: &Catalog, name: &str) -> Result<Vec<i64>, String> {
+    let names = [name.to_owned()];
+    let mut spans = survey::spans(source, catalog, &names).await;
+    match spans.remove(name) {
+        Some(Ok(spans)) => Ok(spans.iter().map(|span| span.start).collect()),
+        Some(Err(error)) => Err(error.to_string()),
+        None => Err("the source does not tell its offsets".to_owned()),
     }
 }
 
@@ -78,6 +97,7 @@ impl Control {
             return Err(blocker("OtherCluster", "", catalog.other_cluster(pinned)));
         }
         let mut findings = Vec::new();
+        let mut readers: Option<Result<Readers, String>> = None;
         for member in stopped {
             let (Phase::Stopped(stop), name) = (&member.mirror.phase, &member.name) else {
                 continue;
@@ -95,7 +115,23 @@ impl Control {
             };
             let outcome = match remedy(member, stop.cause, &catalog) {
                 Remedy::Continue => self.continue_copy(member).await.map(|()| None),
-                Remedy::CopyAgain => self.copy_again(&session, member, of).await.map(Some),
+                Remedy::CopyAgain => {
+                    let known = match readers.take() {
+                        Some(known) => known,
+                        None => self.readers_here(link).await,
+                    };
+                    let starts = starts(&source, &catalog, name).await;
+                    let outcome = match (&known, starts) {
+                        (Ok(known), Ok(starts)) => {
+                            let groups = known.get(&member.id).cloned().unwrap_or_default();
+                            self.copy_again(&session, member, of, &starts, groups).await
+                        }
+                        (Err(why), _) => Err(why.clone()),
+                        (_, Err(why)) => Err(why),
+                    };
+                    readers = Some(known);
+                    outcome.map(Some)
+                }
             };
             let failed = |why| {
                 Some(blocker(
@@ -118,12 +154,77 @@ impl Control {
             .await
     }
 
+    async fn readers_here(&self, link: &str) -> Result<Readers, String> {
+        let listed = self.coordinators.every_group().await;
+        let listed = listed.map_err(|why| why.to_string())?;
+        let mut groups: BTreeSet<String> = listed.into_iter().map(|of| of.summary.id).collect();
+        // The list lacks a group that has only just arrived.
+        if let Some((_, stored)) = self.link(link) {
+            groups.extend(stored.released_groups.iter().map(ToString::to_string));
+        }
+        let count = groups.len();
+        let asked = groups.into_iter().map(GroupCopy::query).collect();
+        let answers = self.store_offsets(asked).await;
+        if answers.len() < count {
+            return Err("a coordinator of groups here has not answered".to_owned());
+        }
+        let mut readers = Readers::new();
+        for (group, answer) in answers {
+            if let Stored::InUse(own) = answer {
+                for (topic, ..) in own {
+                    readers.entry(topic).or_default().insert(group.clone());
+                }
+            }
+        }
+        Ok(readers)
+    }
+
+    /// Their old offsets may name other records now, and without any they could skip records. Returns the groups that got none.
+    async fn restart_groups(
+        &self,
+        name: &str,
+        starts: &[i64],
+        mut groups: BTreeSet<String>,
+    ) -> BTreeSet<String> {
+        let image = self.metadata.image();
+        let id = image.topic_names.get(name);
+        let Some(member) = id.and_then(|id| Member::of(&image, *id)) else {
+            return groups;
+        };
+        let mut positions = Vec::new();
+        for (partition, start) in member.partitions().zip(starts) {
+            positions.push(Position {
+                partition,
+                offset: *start,
+                source_offset: *start,
+                metadata: String::new(),
+                may_rewind: true,
+            });
+        }
+        // A coordinator must know the topic, and a consumer must find the offset in it.
+        self.metadata.await_others().await;
+        self.await_mirrors(&positions).await;
+        let mut copies = Vec::new();
+        for group in &groups {
+            copies.push(GroupCopy {
+                group: group.clone(),
+                positions: positions.clone(),
+                is_restart: true,
+            });
+        }
+        let stored = self.store_offsets(copies).await;
+        groups.retain(|group| !stored.contains_key(group));
+        groups
+    }
+
     /// After a failure between the two commands, the next poll creates the mirror with the cluster's defaults.
     async fn copy_again(
         &self,
         session: &Session,
         member: &Member,
         of: &SourceTopic,
+        starts: &[i64],
+        groups: BTreeSet<String>,
     ) -> Result<LinkFinding, String> {
         let (image, name) = (self.metadata.image(), &member.name);
         let configs = image.configs_of(&ConfigResource::Topic(name.clone()));
@@ -139,9 +240,23 @@ impl Control {
         tracing::warn!(link = %session.name, topic = %name, "a resync has discarded the records of a mirror");
         self.create_mirror(session, name, of, factor.unwrap_or(1), configs)
             .await?;
-        let message = format!(
-            "The records of '{name}' here are discarded, and the copy starts again. Groups that are in use here have lost their offsets in it."
-        );
+        let mut sentences = vec![format!(
+            "The records of '{name}' here are discarded, and the copy starts again."
+        )];
+        if !groups.is_empty() {
+            sentences.push(format!(
+                "These groups read it again from its start: {}.",
+                listed(&groups)
+            ));
+            let failed = self.restart_groups(name, starts, groups).await;
+            sentences.extend((!failed.is_empty()).then(|| {
+                format!(
+                    "The offsets of {} are not stored. Set them with `millrace group seek`.",
+                    listed(&failed)
+                )
+            }));
+        }
+        let message = sentences.join(" ");
         Ok(warning("Discarded", name, message))
     }
 }

@@ -9,12 +9,13 @@ use api::admin::LinkFinding;
 use broker_contract::registration::{Candidate, Given, Judgement, Offer};
 use machine::metadata::command::Command;
 use machine::metadata::image::Image;
+use machine::metadata::link;
 use machine::metadata::registry::{self, Config, Mode, Place, Request, name};
 
 use super::finding::{blocker, warning};
 use super::member::{Member, members};
 use super::registry::{Listing, Registry};
-use super::{Control, Session, Watch};
+use super::{Control, Session, Watch, link_command};
 
 /// The versions that are known to be equal on both sides, with their ids. They are not fetched again.
 pub(super) type Compared = BTreeMap<Place, i32>;
@@ -212,8 +213,9 @@ impl Control {
         if !is_wanted(&image) {
             return Ok(Vec::new());
         }
-        if image.registry.mode("") != Mode::Import {
-            self.set_mode(Some(Mode::Import)).await?;
+        if image.links.import.is_none() || image.registry.mode("") != Mode::Import {
+            self.submit(link_command(link::Request::BeginImport))
+                .await?;
         }
         compared.retain(|(subject, number), id| {
             image
@@ -306,35 +308,14 @@ impl Control {
         }
     }
 
-    async fn set_mode(&self, mode: Option<Mode>) -> Result<(), String> {
-        let request = Request::SetMode {
-            scope: String::new(),
-            mode,
-            is_forced: true,
-        };
-        self.submit(Command::Registry(request)).await
-    }
-
-    /// Opens the registry to clients, unless another link still copies schemas.
+    /// Gives the registry back to the clients, unless a link still copies schemas.
     pub(super) async fn end_import(&self) {
         let image = self.metadata.image();
-        if image.registry.mode("") == Mode::Import
+        if image.links.import.is_some()
             && !is_wanted(&image)
-            && let Err(why) = self.set_mode(None).await
+            && let Err(why) = self.submit(link_command(link::Request::EndImport)).await
         {
-            tracing::warn!(
-                why,
-                "the registry stays in the mode IMPORT; set READWRITE with PUT /mode"
-            );
-        }
-    }
-
-    pub(super) async fn end_import_after(&self, link: &str) {
-        if self
-            .link(link)
-            .is_some_and(|(session, _)| session.spec.registry.is_some())
-        {
-            self.end_import().await;
+            tracing::debug!(why, "the registry has not left the mode IMPORT yet");
         }
     }
 }

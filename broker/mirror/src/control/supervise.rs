@@ -2,12 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::time::Duration;
 
 use machine::metadata::image::Image;
 use machine::metadata::link::{Links, Phase};
 use tokio_util::task::AbortOnDropHandle;
 
 use super::{Control, Session, schemas};
+
+const END_IMPORT_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The session is `None` for a deleted link whose mirrors are not promoted.
 type Tasks = BTreeMap<Arc<str>, (Option<Session>, AbortOnDropHandle<()>)>;
@@ -52,17 +55,20 @@ impl Control {
 
     async fn lead(self: &Arc<Self>, tasks: &mut Tasks) {
         let mut images = self.metadata.watch();
-        let (mut known, mut was_importing) = (Links::default(), false);
+        let (mut known, mut is_wanted) = (Links::default(), false);
         loop {
             let image = images.borrow_and_update().clone();
             if !is_same(&known, &image.links) {
                 known = image.links.clone();
                 self.replace_tasks(tasks, &image);
-                let is_importing = schemas::is_wanted(&image);
-                if was_importing && !is_importing {
-                    self.end_import().await;
+                is_wanted = schemas::is_wanted(&image);
+            }
+            if !is_wanted && image.links.import.is_some() {
+                self.end_import().await;
+                if self.metadata.image().links.import.is_some() {
+                    tokio::time::sleep(END_IMPORT_INTERVAL).await;
+                    continue;
                 }
-                was_importing = is_importing;
             }
             if images.changed().await.is_err() {
                 return;

@@ -81,7 +81,7 @@ impl Links {
                 self.submit(Request::PinSource { link, source_id }).await?;
             }
         }
-        // A changed spec is pinned anew. The definitions of the first cluster must not pass for the new one's.
+        // A resync may pin another cluster. The definitions of the first cluster must not pass for the new one's.
         if watch.observed.lock().take_source(identity.id) {
             *merge = Merge::default();
         }

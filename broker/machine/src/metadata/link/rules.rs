@@ -6,7 +6,7 @@ use imbl::{OrdMap, OrdSet};
 
 use super::super::command::{Refusal, Reply};
 use super::super::image::Image;
-use super::{Definition, Kind, Link, Phase, Request, mirrors, producers};
+use super::{Definition, Kind, Link, Phase, Request, import, mirrors, producers};
 use crate::access::acl::Acl;
 
 const LINKS_MAX: usize = 100;
@@ -23,6 +23,7 @@ const VHOSTS_MAX: usize = 10_000;
 pub(in crate::metadata) fn carry_out(
     image: &mut Image,
     request: Request,
+    now_ms: i64,
 ) -> Result<Reply, Refusal> {
     match request {
         Request::Put {
@@ -63,6 +64,8 @@ pub(in crate::metadata) fn carry_out(
             of.copied_up_to_ms = of.copied_up_to_ms.max(Some(copied_up_to_ms));
             Ok(())
         })?,
+        Request::BeginImport => import::begin(image, now_ms),
+        Request::EndImport => import::end(image, now_ms),
     }
     Ok(Reply::Done)
 }
@@ -152,9 +155,8 @@ fn altered(before: &Link, definition: Definition, has_mirrors: bool) -> Result<L
         ..before.clone()
     };
     link.is_finished &= link.definition.spec == before.definition.spec;
-    // Without a mirror no offset depends on the source, so a wrong address can be corrected.
+    // The pin stays. Schemas, ACLs and moved messages depend on the source without any mirror.
     if !has_mirrors && link.definition.spec != before.definition.spec {
-        link.source_id = None;
         link.copied_up_to_ms = None;
     }
     Ok(link)

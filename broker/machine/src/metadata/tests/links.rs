@@ -164,12 +164,35 @@ fn a_change_keeps_the_state_and_the_kind_of_a_link() {
 }
 
 #[test]
-fn a_link_without_mirrors_may_get_another_source() {
+fn a_changed_spec_keeps_the_source_also_without_mirrors() {
     let mut cluster = Cluster::linked();
-    cluster.apply(put("old", Kind::Kafka, "{}"));
+    cluster.apply(put("old", Kind::Kafka, "changed"));
     cluster.refused_whole(cluster.pin("another"));
-    cluster.apply(put("old", Kind::Kafka, "corrected"));
+    cluster.done(delete());
+    cluster.apply(put("old", Kind::Kafka, "changed"));
     cluster.done(cluster.pin("another"));
+}
+
+#[test]
+fn the_registry_gets_its_mode_back_after_an_import() {
+    use crate::metadata::registry::{self, Mode};
+    for mode in [Mode::ReadWrite, Mode::ReadOnly, Mode::Import] {
+        let mut cluster = Cluster::linked();
+        cluster.apply(Command::Registry(registry::Request::SetMode {
+            scope: String::new(),
+            mode: Some(mode),
+            is_forced: true,
+        }));
+        for _ in 0..2 {
+            cluster.done(Command::Link(Request::BeginImport));
+            assert_eq!(cluster.image.registry.mode(""), Mode::Import);
+        }
+        for _ in 0..2 {
+            cluster.done(Command::Link(Request::EndImport));
+            assert_eq!(cluster.image.registry.mode(""), mode);
+            assert_eq!(cluster.image.links.import, None);
+        }
+    }
 }
 
 #[test]
