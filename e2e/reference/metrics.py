@@ -15,7 +15,7 @@ HEADER = ["Metric", "Type", "Labels", "Meaning"]
 # A broker's metric is listed under the first title whose pattern matches its name after `millrace_`.
 TITLES = {
     "AMQP clients": r"amqp_",
-    "Backup": r"backup_|object_store_",
+    "Backup": r"backup_|object_store_|standby_",
     "Cluster": r"brokers?_|controller_|quorums_|rebalance_",
     "Consumer groups": r"group_",
     "Dead letters": r"dead_letter_|queue_dropped_|queue_held_",
