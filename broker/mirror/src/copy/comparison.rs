@@ -1,7 +1,7 @@
 //! Compares the batches of a mirror with those of its source.
 //!
 //! Only the leader epoch may differ. In a compacted topic each side also compacts at its own time. A record that one side lacks
-//! is then explained if it is a tombstone, is aborted, has no key, or has a later record of its key on either side.
+//! is then explained if it is a tombstone, is aborted, has no key, or has a later committed record of its key on either side.
 
 #[cfg(test)]
 mod tests;
@@ -43,9 +43,9 @@ pub(super) struct Comparison {
     done: Offset,
     differences: Differences,
     hasher: RandomState,
-    /// By the hash of the key.
-    unexplained: HashMap<u64, (Offset, Difference)>,
-    /// The unexplained records of each open transaction, by producer id.
+    /// By the hash of the key, and the offset.
+    unexplained: BTreeMap<(u64, Offset), Difference>,
+    /// The records of each open transaction whose keys have unexplained records, by producer id.
     undecided: HashMap<i64, Vec<(u64, Offset)>>,
     undecided_count: usize,
 }
@@ -149,14 +149,14 @@ impl Comparison {
     pub(super) fn explain_by(&mut self, batch: &Batch) {
         if self.needs_later_batches() && !batch.header.is_control() {
             for record in records(batch).into_iter().flatten() {
-                self.supersede(&record);
+                self.explain_earlier(&batch.header, &record);
             }
         }
         self.decide(batch);
     }
 
     pub(super) fn finish(mut self) -> Differences {
-        for (offset, kind) in std::mem::take(&mut self.unexplained).into_values() {
+        for ((_, offset), kind) in std::mem::take(&mut self.unexplained) {
             self.count(kind, offset, 1);
         }
         self.differences
@@ -193,7 +193,7 @@ impl Comparison {
             match pair {
                 (Some(a), Some(b)) if a != b => self.count(Difference::Changed, a.offset, 1),
                 _ if ours.header.is_control() => {}
-                (Some(both), Some(_)) => self.supersede(&both),
+                (Some(both), Some(_)) => self.explain_earlier(&ours.header, &both),
                 (Some(only), None) => self.suspect(&ours.header, &only, Difference::Extra),
                 (None, Some(only)) => self.suspect(&theirs.header, &only, Difference::Missing),
                 (None, None) => {}
@@ -225,27 +225,44 @@ impl Comparison {
 
     /// Only one side has this record.
     fn suspect(&mut self, header: &Header, record: &Record, kind: Difference) {
-        self.supersede(record);
-        let Some(key) = record.key.as_ref().filter(|_| record.value.is_some()) else {
+        if let Some(key) = record.key.as_ref().filter(|_| record.value.is_some()) {
+            if self.unexplained.len().max(self.undecided_count) >= UNEXPLAINED_MAX {
+                self.count(Difference::Unjudged, record.offset, 1);
+            } else {
+                let hash = self.hasher.hash_one(key);
+                self.unexplained.insert((hash, record.offset), kind);
+            }
+        }
+        self.explain_earlier(header, record);
+    }
+
+    /// A record explains the earlier ones of its key. In a transaction it does so only at the commit, if there is room to wait.
+    fn explain_earlier(&mut self, header: &Header, record: &Record) {
+        let Some(key) = &record.key else {
             return;
         };
-        if self.unexplained.len().max(self.undecided_count) >= UNEXPLAINED_MAX {
-            return self.count(Difference::Unjudged, record.offset, 1);
-        }
-        let hash = self.hasher.hash_one(key);
-        self.unexplained.insert(hash, (record.offset, kind));
-        if header.is_transactional() {
+        let (hash, offset) = (self.hasher.hash_one(key), record.offset);
+        if !header.is_transactional() || self.undecided_count >= UNEXPLAINED_MAX {
+            self.supersede(hash, offset);
+        } else if self.latest_unexplained(hash, offset).is_some() {
             self.undecided
                 .entry(header.producer_id)
                 .or_default()
-                .push((hash, record.offset));
+                .push((hash, offset));
             self.undecided_count += 1;
         }
     }
 
-    fn supersede(&mut self, record: &Record) {
-        if let Some(key) = &record.key {
-            self.unexplained.remove(&self.hasher.hash_one(key));
+    /// The offset of the key's last unexplained record up to `last`.
+    fn latest_unexplained(&self, hash: u64, last: Offset) -> Option<Offset> {
+        let (&(found, offset), _) = self.unexplained.range(..=(hash, last)).next_back()?;
+        (found == hash).then_some(offset)
+    }
+
+    fn supersede(&mut self, hash: u64, by: Offset) {
+        let last = Offset(by.0.saturating_sub(1));
+        while let Some(offset) = self.latest_unexplained(hash, last) {
+            self.unexplained.remove(&(hash, offset));
         }
     }
 
@@ -258,13 +275,11 @@ impl Comparison {
             .remove(&marker.producer.id)
             .unwrap_or_default();
         self.undecided_count -= records.len();
-        for (hash, offset) in records.into_iter().filter(|_| !marker.is_commit) {
-            if self
-                .unexplained
-                .get(&hash)
-                .is_some_and(|(at, _)| *at == offset)
-            {
-                self.unexplained.remove(&hash);
+        for (hash, offset) in records {
+            if marker.is_commit {
+                self.supersede(hash, offset);
+            } else {
+                self.unexplained.remove(&(hash, offset));
             }
         }
     }

@@ -209,11 +209,14 @@ impl<'a> Sides<'a> {
         end: Offset,
     ) -> Result<Comparison, Trouble> {
         while from < end && comparison.needs_later_batches() {
-            if let Chunk::Batches(batches) = self.read(side, &mut from).await? {
-                let explain = move |of: &mut Comparison| {
-                    batches.iter().for_each(|batch| of.explain_by(batch))
-                };
-                comparison = self.on_pool(comparison, explain).await?;
+            match self.read(side, &mut from).await? {
+                Chunk::Batches(batches) => {
+                    let explain = move |of: &mut Comparison| {
+                        batches.iter().for_each(|batch| of.explain_by(batch))
+                    };
+                    comparison = self.on_pool(comparison, explain).await?;
+                }
+                Chunk::StartsAt(start) => comparison.skip_to(start),
             }
         }
         Ok(comparison)

@@ -79,22 +79,45 @@ fn a_batch_behind_the_range_explains_a_record() {
     assert!(comparison.finish().is_empty());
 }
 
+/// One record at `offset`, and its marker.
+fn transaction(offset: i64, record: &str, is_commit: bool) -> [Batch; 2] {
+    let data = Builder::new(Offset(offset))
+        .producer(4, 0, 0)
+        .transactional();
+    let marker = Marker {
+        producer: Producer { id: 4, epoch: 0 },
+        is_commit,
+        coordinator_epoch: 0,
+        raises_epoch: false,
+    };
+    let marker = place(marker.batch(7), Offset(offset + 1), Epoch(0));
+    [build(data, &[record]), Batch::parse(&marker).unwrap()]
+}
+
 #[test]
 fn an_abort_explains_its_records_and_a_commit_does_not() {
     for (is_commit, expected) in [(false, vec![]), (true, vec![(Missing, 0)])] {
-        let data = build(
-            Builder::default().producer(4, 0, 0).transactional(),
-            &["a=1"],
-        );
-        let marker = Marker {
-            producer: Producer { id: 4, epoch: 0 },
-            is_commit,
-            coordinator_epoch: 0,
-            raises_epoch: false,
-        };
-        let marker = Batch::parse(&place(marker.batch(7), Offset(1), Epoch(0))).unwrap();
-        let theirs = [data, marker];
+        let theirs = transaction(0, "a=1", is_commit);
         assert_eq!(differences(true, &theirs[1..], &theirs), expected);
+    }
+}
+
+#[test]
+fn a_record_of_a_transaction_explains_an_earlier_one_only_after_its_commit() {
+    for later in ["a=2", "a"] {
+        let [data, commit] = transaction(1, later, true);
+        let committed = [batch(0, &["a=1"]), data, commit];
+        assert_eq!(differences(true, &committed[1..], &committed), []);
+        let open = &committed[..2];
+        assert_eq!(differences(true, &open[1..], open), [(Missing, 0)]);
+        let [data, abort] = transaction(1, later, false);
+        let aborted = [batch(0, &["a=1"]), data, abort];
+        for from in 1..=3 {
+            assert_eq!(
+                differences(true, &aborted[from..], &aborted),
+                [(Missing, 0)]
+            );
+        }
     }
 }
 
