@@ -41,6 +41,7 @@ use futures::future::{BoxFuture, join_all};
 use machine::metadata::image::Image;
 use model::{BrokerId, TopicId, TopicPartition};
 use parking_lot::Mutex;
+use tokio::task::coop::unconstrained;
 use tokio_util::sync::CancellationToken;
 
 use crate::forward::Forwarder;
@@ -123,7 +124,9 @@ impl Copier {
                 }
             }
         }
-        join_all(described).await.into_iter().flatten().collect()
+        // Within its budget the task would poll all answers again for each 128 that it takes.
+        let described = unconstrained(join_all(described)).await;
+        described.into_iter().flatten().collect()
     }
 
     async fn describe_one(

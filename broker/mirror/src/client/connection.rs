@@ -8,11 +8,11 @@ use bytes::Bytes;
 use kafka_wire::frame::{RequestHeader, parse_response_header};
 use kafka_wire::messages::api_versions;
 use kafka_wire::{ApiKey, Message, Request, Str, Versions, Writer};
-use tokio::io::AsyncReadExt;
 use machine::metadata::link::CLIENT_ID;
+use tokio::io::AsyncReadExt;
 use tokio::time::{Instant, sleep_until};
 
-use super::frames::{self, Fault, GREETING_BYTES_MAX, RESPONSE_BYTES_MAX};
+use super::frames::{self, Buffers, Fault, GREETING_BYTES_MAX, RESPONSE_BYTES_MAX};
 use super::source::{Access, Address};
 use super::{Error, sasl};
 
@@ -38,6 +38,7 @@ pub struct Connection {
     access: Arc<Access>,
     address: Address,
     stream: Stream,
+    buffers: Buffers,
     offered: Vec<api_versions::ApiVersion>,
     correlation_id: i32,
     /// Requests whose responses are not read yet.
@@ -71,6 +72,7 @@ impl Connection {
             stream: connected.map_err(|error| Error::Connect(error.to_string()))?,
             access,
             address,
+            buffers: Buffers::default(),
             offered: Vec::new(),
             correlation_id: 0,
             unanswered: 0,
@@ -244,8 +246,13 @@ impl Connection {
         self.begin_frame()?;
         let peeked = self.peeked.take();
         let mut stream = peeked.as_slice().chain(&mut self.stream);
-        let frame = frames::read(&mut stream, self.response_bytes_max, REQUEST_TIMEOUT).await;
+        let max = self.response_bytes_max;
+        let frame = frames::read(&mut stream, &mut self.buffers, max, REQUEST_TIMEOUT).await;
         let frame = frame.map_err(|fault| self.failed(&fault))?;
+        // Other requests use the pool, whose idle connections must hold no memory.
+        if matches!(sent.api, ApiKey::Fetch) {
+            self.buffers.keep(&frame);
+        }
         let body = match parse_response_header(frame.clone(), sent.api, sent.version) {
             Ok((id, body)) if id == sent.correlation_id => body,
             _ => return Err(self.malformed("its response belongs to no request".to_owned())),

@@ -1,6 +1,7 @@
 //! Frames to and from a broker of the source.
 
 use std::io;
+use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use bytes::{BufMut, Bytes, BytesMut};
@@ -13,6 +14,35 @@ pub const RESPONSE_BYTES_MAX: usize = 256 << 20;
 pub(super) const GREETING_BYTES_MAX: usize = 1 << 20;
 /// A frame's buffer grows by this much, so a false length reserves little memory.
 const GROWTH_BYTES: usize = 16 << 20;
+/// The sizes of frames whose memory is used again. The allocator maps a large block anew, at a fault for each page.
+const REUSED_BYTES: RangeInclusive<usize> = (1 << 20)..=GROWTH_BYTES;
+/// The drivers may still hold the last response when the next one arrives.
+const REUSED_MAX: usize = 2;
+
+/// The last large frames of a connection. A frame of another size releases them.
+#[derive(Default)]
+pub(super) struct Buffers(Vec<Bytes>);
+
+impl Buffers {
+    pub(super) fn keep(&mut self, frame: &Bytes) {
+        if REUSED_BYTES.contains(&frame.len()) {
+            self.0.insert(0, frame.clone());
+            self.0.truncate(REUSED_MAX);
+        }
+    }
+
+    /// An empty buffer for a frame of `len` bytes.
+    fn take(&mut self, len: usize) -> BytesMut {
+        if !REUSED_BYTES.contains(&len) {
+            self.0.clear();
+        }
+        let free = self.0.iter().position(Bytes::is_unique);
+        let reused = free.and_then(|at| self.0.remove(at).try_into_mut().ok());
+        let mut buffer = reused.unwrap_or_default();
+        buffer.clear();
+        buffer
+    }
+}
 
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Fault {
@@ -62,6 +92,7 @@ pub(super) async fn write(
 /// Reads one frame without its length. It fails when no byte arrives for `stall`.
 pub(super) async fn read(
     stream: &mut (impl AsyncRead + Unpin),
+    buffers: &mut Buffers,
     max: usize,
     stall: Duration,
 ) -> Result<Bytes, Fault> {
@@ -77,7 +108,7 @@ pub(super) async fn read(
             },
         });
     }
-    let mut frame = BytesMut::new();
+    let mut frame = buffers.take(len);
     while frame.len() < len {
         let missing = len - frame.len();
         if frame.len() == frame.capacity() {
@@ -96,7 +127,36 @@ mod tests {
     use super::*;
 
     async fn first(mut bytes: &[u8]) -> Result<Bytes, Fault> {
-        read(&mut bytes, 8, Duration::from_secs(60)).await
+        read(
+            &mut bytes,
+            &mut Buffers::default(),
+            8,
+            Duration::from_secs(60),
+        )
+        .await
+    }
+
+    async fn kept(buffers: &mut Buffers, byte: u8, len: u32) -> Bytes {
+        let mut sent = len.to_be_bytes().to_vec();
+        sent.resize(4 + len as usize, byte);
+        let (mut stream, stall) = (sent.as_slice(), Duration::from_secs(60));
+        let frame = read(&mut stream, buffers, RESPONSE_BYTES_MAX, stall).await;
+        let frame = frame.unwrap();
+        assert!(frame[..] == sent[4..]);
+        buffers.keep(&frame);
+        frame
+    }
+
+    #[tokio::test]
+    async fn a_large_frame_takes_the_memory_of_one_that_nobody_holds() {
+        let mut buffers = Buffers::default();
+        let held = kept(&mut buffers, 1, 2 << 20).await;
+        let free = kept(&mut buffers, 2, 2 << 20).await.as_ptr();
+        assert_eq!(kept(&mut buffers, 3, 1 << 20).await.as_ptr(), free);
+        drop(kept(&mut buffers, 4, 3 << 20).await);
+        assert!(held.iter().all(|byte| *byte == 1));
+        drop(kept(&mut buffers, 5, 8).await);
+        assert!(buffers.0.is_empty());
     }
 
     #[tokio::test]

@@ -14,6 +14,7 @@ use futures::future::BoxFuture;
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt};
 use tokio::sync::mpsc::UnboundedReceiver;
+use tokio::task::coop::unconstrained;
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, sleep_until, timeout};
 
@@ -29,7 +30,7 @@ use crate::client::{Error, Source};
 
 /// The source holds a fetch for this long. A new partition waits for its end.
 const WAIT: Duration = Duration::from_millis(500);
-/// The same while a partition waits for its followers. It is also the least time between fetches that bring nothing.
+/// The same while a partition waits for its followers. It is also the least time between fetches, unless a backlog is being copied.
 const SHORT_WAIT: Duration = Duration::from_millis(10);
 const SWEEP_INTERVAL: Duration = Duration::from_secs(1);
 /// A partition is not fetched while its in-sync replicas lack this many bytes or runs.
@@ -101,6 +102,11 @@ pub(super) async fn run(
     }
 }
 
+/// Ignores the task's budget in Tokio, which would hide all but 128 finished commits after each fetch.
+fn next_finished<F: Future>(futures: &mut FuturesUnordered<F>) -> Option<F::Output> {
+    unconstrained(futures.next()).now_or_never().flatten()
+}
+
 impl Fetcher {
     async fn fetch_all(
         &mut self,
@@ -116,7 +122,7 @@ impl Fetcher {
             if !arrived.is_empty() {
                 self.admit(&mut peer, node, arrived).await?;
             }
-            while let Some(Some(commit)) = self.commits.next().now_or_never() {
+            while let Some(commit) = next_finished(&mut self.commits) {
                 self.committed(commit);
             }
             if self.tracks.is_empty() {
@@ -275,5 +281,24 @@ impl Track {
             ),
             false => session.forget(&self.place.key),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::sync::oneshot;
+
+    use super::{FuturesUnordered, next_finished};
+
+    #[tokio::test]
+    async fn all_finished_commits_are_taken_between_two_fetches() {
+        let mut commits = FuturesUnordered::new();
+        for _ in 0..5_000 {
+            let (answer, answered) = oneshot::channel();
+            answer.send(()).unwrap();
+            commits.push(answered);
+        }
+        let taken = std::iter::from_fn(|| next_finished(&mut commits));
+        assert_eq!(taken.count(), 5_000);
     }
 }

@@ -21,11 +21,11 @@ use crate::copy::peer::{Key, Product, key};
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 impl Fetcher {
-    /// Returns whether the response had a new batch.
+    /// Returns whether a partition has got a new batch, and is still behind the source.
     pub(super) async fn copy(&mut self, response: Response, product: Product) -> bool {
         let shared = self.shared.clone();
         let (parts, image) = (&shared.parts, shared.parts.metadata.image());
-        let (mut notes, mut unnoted, mut has_copied) = (Vec::new(), Vec::new(), false);
+        let (mut notes, mut unnoted, mut is_behind) = (Vec::new(), Vec::new(), false);
         for topic in response.responses {
             let Some(name) = self.session.name_of(&topic) else {
                 continue;
@@ -41,7 +41,7 @@ impl Fetcher {
                 };
                 match track.read(parts, &image, line, product).await {
                     Err(trouble) => self.give_up(&key, trouble),
-                    Ok(run) if run.epochs.is_empty() => has_copied |= self.append(key, run).await,
+                    Ok(run) if run.epochs.is_empty() => is_behind |= self.append(&key, run).await,
                     Ok(run) => {
                         let epochs = run.epochs.iter();
                         notes.extend(epochs.map(|of| joining::note(parts, &track.assignment, *of)));
@@ -53,16 +53,16 @@ impl Fetcher {
         let noted = joining::submit(parts, notes).await;
         for (key, run) in unnoted {
             match &noted {
-                Ok(()) => has_copied |= self.append(key, run).await,
+                Ok(()) => is_behind |= self.append(&key, run).await,
                 Err(trouble) => self.give_up(&key, trouble.clone()),
             }
         }
-        has_copied
+        is_behind
     }
 
-    /// Returns whether the run has a batch.
-    async fn append(&mut self, key: Key, run: Run) -> bool {
-        let Some(track) = self.tracks.get_mut(&key) else {
+    /// Returns whether the run has a batch, and the source has more.
+    async fn append(&mut self, key: &Key, run: Run) -> bool {
+        let Some(track) = self.tracks.get_mut(key) else {
             return false;
         };
         let bytes: usize = run.batches.iter().map(|batch| batch.bytes.len()).sum();
@@ -75,7 +75,8 @@ impl Fetcher {
             let copying = track.replica.copy(copies, COMMIT_TIMEOUT).await;
             track.uncommitted_bytes += bytes;
             track.uncommitted_runs += 1;
-            let number = track.number;
+            // The response's key would keep the whole response in memory until the commit.
+            let (key, number) = (track.place.key.clone(), track.number);
             self.commits.push(Box::pin(async move {
                 let outcome = copying.committed().await;
                 Commit {
@@ -89,7 +90,7 @@ impl Fetcher {
             track.assignment.succeed();
         }
         track.enter(&mut self.session);
-        bytes > 0
+        bytes > 0 && !track.cursor.is_caught_up()
     }
 }
 
