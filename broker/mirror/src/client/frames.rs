@@ -14,7 +14,7 @@ pub const RESPONSE_BYTES_MAX: usize = 256 << 20;
 pub(super) const GREETING_BYTES_MAX: usize = 1 << 20;
 /// A frame's buffer grows by this much, so a false length reserves little memory.
 const GROWTH_BYTES: usize = 16 << 20;
-/// The sizes of frames whose memory is used again. The allocator maps a large block anew, at a fault for each page.
+/// The sizes of frames whose memory is used again. The allocator may map a large block anew, at a fault for each page.
 const REUSED_BYTES: RangeInclusive<usize> = (1 << 20)..=GROWTH_BYTES;
 /// The drivers may still hold the last response when the next one arrives.
 const REUSED_MAX: usize = 2;
