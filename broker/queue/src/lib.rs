@@ -23,6 +23,7 @@ pub mod protocol;
 pub mod replay;
 pub mod session;
 
+mod admission;
 mod beginning;
 mod budget;
 mod classic;
@@ -78,6 +79,7 @@ use tokio::sync::watch;
 pub use metrics::seconds;
 pub use metrics::{ExchangeCounts, Figures, Metrics, PublishCounts, PublishTally, Sample};
 
+pub use admission::Admission;
 pub use beginning::NotBegun;
 pub use broker_queue_store::message;
 pub use message::{Death, Deaths, Message, Reason};

@@ -80,7 +80,7 @@ pub enum Destination {
         /// Declared before the first publish, and again after a message had no route.
         queue: Option<QueueDeclaration>,
     },
-    /// Writes into one queue of this cluster, without routing or checks of rights. Messages keep their exchange and routing key.
+    /// Writes into one queue of this cluster, without routing or any check. Messages keep their exchange and routing key.
     Queue(LocalQueue),
 }
 

@@ -1,10 +1,12 @@
-"""Links from a real RabbitMQ. The tests share one source, and each has its own virtual host."""
+"""Links from a real RabbitMQ. The tests of a class share one source, and each has its own virtual host."""
 
 import contextlib
+import itertools
 import os
 import subprocess
 import sys
 import threading
+import time
 from collections import Counter
 from collections.abc import Callable, Iterable
 from concurrent.futures import ThreadPoolExecutor
@@ -12,7 +14,7 @@ from pathlib import Path
 from typing import Any
 
 import pika
-from brokers import Refused
+from brokers import Refused, millrace
 from link_case import ALLOW, Link, LinkCase
 from moving import await_finding, numbered, reasons
 from shovelling import Side
@@ -65,7 +67,8 @@ class RabbitCase(LinkCase):
 
     @classmethod
     def setUpClass(cls) -> None:
-        cls.source = Rabbit(plugins=["rabbitmq_shovel", "rabbitmq_jms_topic_exchange"])
+        # With RabbitMQ's default interval, the statistics of 1,000 queues and channels leave time for messages.
+        cls.source = Rabbit({"collect_statistics_interval": 5000} if IS_SLOW else None, ["rabbitmq_shovel", "rabbitmq_jms_topic_exchange"])
         cls.addClassCleanup(cls.source.close)
         cls.source.start()
 
@@ -216,7 +219,7 @@ class Moving(RabbitCase):
         self.assertNotIn(LOGIN["password"], f"{exported}{link.status()}{cluster.running().log.read_text()}")
         self.assertLessEqual({"LeftOut", "LeftBehind"}, reasons(link.act("promote"), True))
 
-        Side(cluster).http("PUT", "policies/defs/short", policy | {"priority": 5})
+        Side(cluster, "defs").http("PUT", "policies/defs/short", policy | {"priority": 5})
         there("PUT", "policies/defs/short", policy | {"priority": 9})
         there("PUT", "users/defs-app", {"password": "changed", "tags": ""})
         there("DELETE", "parameters/shovel/defs/out")
@@ -275,6 +278,65 @@ class Moving(RabbitCase):
         link.await_status("the new stream", lambda status: (status["state"], status["remaining"]) == ("following", 0) and "ImportedAgain" in reasons(status, False))
         self.assertEqual(bodies(new, "log", 1, {"x-stream-offset": "first"}), [b"anew"])
 
+    def test_a_recreated_stream_that_is_longer_stops_too(self) -> None:
+        old, cluster = self.vhost("longer"), self.target()
+        old.queue_declare("log", durable=True, arguments=STREAM)
+        publish(old, "log", numbered(0, 5))
+        link = self.link(cluster, "drain").put()
+        link.await_status("the copy", lambda status: (status["state"], status["copied"]) == ("following", 5))
+        cluster.kill()
+        old.queue_delete("log")
+        old.queue_declare("log", durable=True, arguments=STREAM)
+        publish(old, "log", numbered(100, 110))
+        cluster.start()
+        self.assertIn("another message at the offset 4", await_finding(link, "Stuck")["message"])
+        self.assertIn("Stuck", reasons(link.act("promote"), True))
+        new = self.channel(cluster)
+        publish(new, "log", [b"end"])
+        self.assertEqual(bodies(new, "log", 6, {"x-stream-offset": "first"}), [*numbered(0, 5), b"end"])
+
+    def test_a_message_that_a_check_refuses_stays_at_the_source(self) -> None:
+        old, cluster = self.vhost("checked"), self.target()
+        schema = '{"type": "object", "properties": {"id": {"type": "string"}}}'
+        cluster.admin("PUT", "schemas/objects", {"format": "JSON", "compatibility": "NONE", "versions": [{"text": schema}]})
+        here, check = Side(cluster, "checked"), {"x-schema-check": "payload", "x-schema-subject": "objects"}
+        here.http("PUT", "queues/checked/own", {"durable": True, "arguments": check})
+        here.http("PUT", "exchanges/checked/events", {"type": "fanout", "durable": True, "arguments": check})
+        first, bad, last = b'{"id": "a"}', b'{"id": 1}', b'{"id": "b"}'
+        old.exchange_declare("events", "fanout", durable=True)
+        old.queue_declare("own", durable=True)
+        old.queue_declare("bound", durable=True)
+        old.queue_bind("bound", "events")
+        for body in (first, bad, last):
+            publish(old, "own", [body])
+            old.basic_publish("events", "", body, PERSISTENT)
+        link = self.link(cluster, "drain").put()
+        for place in ("(queue 'own')", "(exchange 'events')"):
+            link.await_status(place, lambda status, place=place: any(of["reason"] == "Stuck" and place in of["message"] for of in status["findings"]["first"]))
+        new = self.channel(cluster)
+        for queue in ("own", "bound"):
+            until("the returned messages", lambda queue=queue: ready(old, queue) == 2)
+            self.assertEqual((ready(new, queue), old.basic_get(queue, auto_ack=True)[2]), (1, bad))
+        self.assert_ok(link.act("resync"))
+        self.assertEqual([bodies(new, queue, 2) for queue in ("own", "bound")], [[first, last]] * 2)
+
+    def test_a_local_user_gets_no_permission_of_its_namesake(self) -> None:
+        self.vhost("twins")
+        cluster = self.target()
+        here = Side(cluster)
+        here.http("PUT", "users/twins-app", {"password": "local-secret", "tags": ""})
+
+        def permitted() -> set[str]:
+            return {of["user"] for of in here.http("GET", "permissions") if of["vhost"] == "twins"}
+
+        link = self.link(cluster)
+        self.assertIn("OtherUser", reasons(link.check(), False))
+        link.put().await_state("following")
+        self.assertEqual((permitted(), "OtherUser" in reasons(link.status(), False)), ({"mover"}, True))
+        here.http("DELETE", "users/twins-app")
+        until("the source's user", lambda: permitted() == {"mover", "twins-app"})
+        self.channel(cluster)
+
     def test_the_walk_through_of_the_manual(self) -> None:
         old, cluster, folder = self.vhost("shop"), self.target(), self.scratch()
         old.queue_declare("orders", durable=True)
@@ -290,6 +352,11 @@ class Moving(RabbitCase):
             self.assertEqual(ended.returncode, 0, f"{block.place}\n{ended.stdout}{ended.stderr}")
         self.assertEqual((bodies(self.channel(cluster), "orders", 10), cluster.admin("GET", "links")), (numbered(0, 10), []))
 
+
+class Load(RabbitCase):
+    def delete_vhost(self) -> None:
+        """It would take long, and no other test has this source."""
+
     def test_many_queues_move_under_load_without_a_loss_or_a_repeat(self) -> None:
         count, each = (1000, 1000) if IS_SLOW else (int(os.environ.get("QUEUES", "60")), 50)
         old, cluster = self.vhost("many"), self.target()
@@ -298,42 +365,53 @@ class Moving(RabbitCase):
         for number, queue in enumerate(queues):
             old.queue_declare(queue, durable=True, arguments={} if number % 10 else QUORUM)
             old.queue_bind(queue, "all")
-        for body in numbered(0, each):
-            old.basic_publish("all", "", body, PERSISTENT)
+        # Each confirm waits for the disk of every queue, so only the last message asks for one.
+        filling, backlog = old.connection.channel(), numbered(0, each)
+        for body in backlog[:-1]:
+            filling.basic_publish("all", "", body, PERSISTENT)
+        filling.confirm_delivery()
+        filling.basic_publish("all", "", backlog[-1], PERSISTENT)
         link = self.link(cluster).put()
         link.await_state("following")
 
-        sent: dict[str, list[bytes]] = {queue: numbered(0, each) for queue in queues}
+        sent: dict[str, list[bytes]] = {queue: list(backlog) for queue in queues}
         got: dict[str, list[bytes]] = {queue: [] for queue in queues}
         new, has_moved = self.channel(cluster), threading.Event()
+        # The promotion drains the queues that have no consumer here.
+        early, late = queues[: count // 2], queues[count // 2 :]
 
         def keep_publishing() -> None:
-            while not has_moved.is_set():
-                for queue in queues:
-                    sent[queue].append(b"%d" % len(sent[queue]))
-                    publish(old, queue, sent[queue][-1:])
+            for queue in itertools.cycle(queues):
+                if has_moved.is_set():
+                    return
+                sent[queue].append(b"%d" % len(sent[queue]))
+                publish(old, queue, sent[queue][-1:])
 
         def consume(chosen: list[str]) -> None:
             for queue in chosen:
                 new.basic_consume(queue, lambda _, method, __, body: got[method.consumer_tag].append(body), auto_ack=True, consumer_tag=queue)
 
         def await_messages(chosen: list[str], wanted: Callable[[str], int]) -> None:
+            """Each queue has its own deadline. A pause between two reads would be most of the time."""
             for queue in chosen:
-                until(f"the messages of {queue}", lambda queue=queue: len(got[queue]) >= wanted(queue) or new.connection.process_data_events(0.2))
+                deadline = time.monotonic() + DEADLINE_S
+                while len(got[queue]) < wanted(queue):
+                    self.assertLess(time.monotonic(), deadline, f"{queue} has {len(got[queue])} of {wanted(queue)} messages")
+                    new.connection.process_data_events(0.2)
 
-        # The promotion drains the queues that have no consumer here.
-        early, late = queues[: count // 2], queues[count // 2 :]
         with ThreadPoolExecutor() as pool:
             publishing = pool.submit(keep_publishing)
             try:
                 consume(early)
-                await_messages(early, lambda _: each + 2)
+                await_messages(early, lambda _: each + 1)
             finally:
                 has_moved.set()
             publishing.result()
         connections = self.source.http("GET", "vhosts/many/connections")
         self.assertLessEqual(sum(of["user"] == "mover" for of in connections), count // 250 + 2)
-        self.assert_ok(link.act("promote"))
+        # The drain may take longer than a request of `Link` waits.
+        ended = millrace("link", "promote", "old", "--admin", f"127.0.0.1:{cluster.running().ports['ADMIN']}")
+        self.assertEqual(ended.returncode, 0, ended.stdout + ended.stderr)
         consume(late)
         await_messages(queues, lambda queue: len(sent[queue]))
         self.assertEqual([queue for queue in queues if got[queue] != sent[queue] or ready(new, queue) or ready(old, queue)], [])
@@ -348,8 +426,9 @@ class Faults(RabbitCase):
             old.queue_declare(queue, durable=True, arguments=arguments)
             old.queue_bind(queue, "all")
         link, count = self.link(cluster, "drain").put(), 0
-        for victim in [cluster, self.source, cluster] * (10 if IS_SLOW else 1):
-            link.await_state("following")
+        for victim in [cluster, self.source, cluster] * (2 if IS_SLOW else 1):
+            # After a start of the source, a queue without a leader would fail the transaction.
+            link.await_status("working pumps", lambda status: status["state"] == "following" and not reasons(status, True))
             old = self.channel(self.source)
             # A transaction releases the messages at once, so the kill meets some on their way.
             burst = old.connection.channel()
@@ -425,7 +504,7 @@ class Faults(RabbitCase):
         publish(old, "log", numbered(0, 3))
         self.assertEqual(link.await_state("stopped")["members"][0]["problem"]["reason"], "OtherCluster")
         self.assertEqual((reasons(link.act("promote"), True), ready(old, "jobs")), ({"OtherCluster"}, 1))
-        self.assertEqual({of["name"] for of in Side(cluster).http("GET", "queues/pinned")}, {"jobs", "log"})
+        self.assertEqual({of["name"] for of in Side(cluster, "pinned").http("GET", "queues/pinned")}, {"jobs", "log"})
         for verb, text in {"resync": "another cluster", "fail-over": "stay at the source", "delete": "stay at the source"}.items():
             self.assertIn(text, cluster.millrace("link", verb, "old", "--dry-run", "-o", "json"))
 

@@ -136,8 +136,12 @@ impl Links {
         let is_guest_here = objects::has_user(&local, GUEST);
         let lacks_guest = !is_guest_here && objects::has_user(&all, GUEST);
         let source = objects::select(all, vhosts, is_guest_here);
-        let keys = merge.plan(&source, &local, retry_ms.unwrap_or(i64::MIN));
-        if retry_ms.is_some() && !keys.is_empty() {
+        // The second round has the permissions of the users that the first one has imported.
+        for now_ms in [retry_ms.unwrap_or(i64::MIN), i64::MIN] {
+            let keys = merge.plan(&source, &local, now_ms);
+            if retry_ms.is_none() || keys.is_empty() {
+                break;
+            }
             let skipped = definitions.import(objects::document(&source, &keys)).await;
             let skipped = skipped.map_err(|why| blocker("NotImported", "definitions", why))?;
             local = objects::of(definitions.export().await);

@@ -2,6 +2,8 @@
 //!
 //! An object is replaced only if it is unchanged here since both sides last agreed. The controller keeps that in memory. So
 //! a change at the source while no controller watches is a difference, and the local object stays.
+//!
+//! A permission is imported only for a user that is known to be the source's. An equal name does not show that.
 
 use std::collections::BTreeMap;
 
@@ -28,6 +30,8 @@ struct Known {
     /// The reasons why it, or a part of it, was left out.
     reasons: Vec<String>,
     was_deleted_here: bool,
+    /// The link has written it here.
+    is_imported: bool,
 }
 
 enum Step {
@@ -45,11 +49,26 @@ impl Merge {
             let here = local.get(key).map(|of| &of.content);
             if here == Some(&object.content) {
                 self.agree(key, object);
-            } else if matches!(self.step(key, object, here, now_ms), Step::Import) {
+            } else if matches!(self.step(key, object, here, now_ms), Step::Import)
+                && key
+                    .grantee()
+                    .is_none_or(|user| self.is_same_user(&user, source, local))
+            {
                 keys.push(key.clone());
             }
         }
         keys
+    }
+
+    /// A hash has a random salt, so an equal one was copied. A user without a password must have come by this link.
+    fn is_same_user(&self, user: &Key, source: &Objects, local: &Objects) -> bool {
+        let (Some(there), Some(here)) = (source.get(user), local.get(user)) else {
+            return false;
+        };
+        let hash = text(&there.whole, "password_hash");
+        let is_own = |of: &Known| of.is_imported && of.local.as_ref() == Some(&here.content);
+        hash == text(&here.whole, "password_hash")
+            && (!hash.is_empty() || self.0.get(user).is_some_and(is_own))
     }
 
     fn agree(&mut self, key: &Key, object: &Object) {
@@ -62,6 +81,7 @@ impl Merge {
                 retry_at_ms: None,
                 reasons: Vec::new(),
                 was_deleted_here: false,
+                is_imported: false,
             };
             self.0.insert(key.clone(), known);
         }
@@ -115,6 +135,7 @@ impl Merge {
                 was_deleted_here: before
                     .is_some_and(|of| of.source == object.content && of.local.is_some())
                     && !is_refused,
+                is_imported: !is_refused,
                 source: object.content.clone(),
                 local: here,
                 retry_at_ms: is_refused.then(|| now_ms.saturating_add(RETRY_MS)),
@@ -138,11 +159,18 @@ impl Merge {
                     .get(key)
                     .map(|of| of.findings(key))
                     .unwrap_or_default(),
-                Step::Import => vec![absent(
-                    key,
-                    MISSING,
-                    "it is not imported yet; resume the link",
-                )],
+                Step::Import => match key.grantee() {
+                    // The finding about the user covers it.
+                    Some(user) if !local.contains_key(&user) => Vec::new(),
+                    Some(user) if !self.is_same_user(&user, source, local) => {
+                        vec![other_user(key)]
+                    }
+                    _ => vec![absent(
+                        key,
+                        MISSING,
+                        "it is not imported yet; resume the link",
+                    )],
+                },
                 Step::Differs => vec![differs(key, &object.content, here)],
             };
             found.extend(findings.into_iter().map(|of| (key.vhost.clone(), of)));
@@ -180,6 +208,11 @@ fn absent(key: &Key, reason: &str, message: &str) -> LinkFinding {
         true => blocker(reason, &key.subject(), message),
         false => warning(reason, &key.subject(), message),
     }
+}
+
+fn other_user(key: &Key) -> LinkFinding {
+    let message = "the user of this name here is not known to be the source's, so the permission is not imported; grant it here if they are the same";
+    warning("OtherUser", &key.subject(), message)
 }
 
 fn differs(key: &Key, source: &Content, here: Option<&Content>) -> LinkFinding {
@@ -239,6 +272,36 @@ mod tests {
         let mut merge = Merge::default();
         for hash in ["a", "b"] {
             assert!(merge.plan(&user(hash), &user("own"), i64::MAX).is_empty());
+        }
+    }
+
+    fn permitted(hash: &str) -> Objects {
+        let permission = json!({"user": "app", "vhost": "/", "read": ".*"});
+        let mut all = user(hash);
+        all.extend(objects::of(
+            json!({"permissions": [permission], "topic_permissions": [permission]}),
+        ));
+        all
+    }
+
+    #[test]
+    fn a_local_user_gets_no_permission_of_its_namesake() {
+        for (there, here) in [("a", "own"), ("", "")] {
+            let (mut merge, source) = (Merge::default(), permitted(there));
+            assert!(merge.plan(&source, &user(here), i64::MAX).is_empty());
+            let found = reasons(&merge, &source, &user(here));
+            assert_eq!(found[..2], ["OtherUser", "OtherUser"]);
+        }
+    }
+
+    #[test]
+    fn permissions_follow_their_user() {
+        for hash in ["a", ""] {
+            let (mut merge, source) = (Merge::default(), permitted(hash));
+            let keys = merge.plan(&source, &Objects::new(), 0);
+            assert_eq!(keys.len(), 1);
+            merge.note(keys, (&source, &user(hash)), &[], 0);
+            assert_eq!(merge.plan(&source, &user(hash), 0).len(), 2);
         }
     }
 

@@ -37,6 +37,7 @@ const fn kind(
     }
 }
 
+/// The users come first.
 static KINDS: [Kind; 9] = [
     kind(
         ("users", "user"),
@@ -117,6 +118,15 @@ impl Key {
             self.kind.list,
             "vhosts" | "exchanges" | "queues" | "bindings"
         )
+    }
+
+    /// The user whom a permission or a topic permission is for.
+    pub(super) fn grantee(&self) -> Option<Self> {
+        matches!(self.kind.list, "permissions" | "topic_permissions").then(|| Self {
+            kind: &KINDS[0],
+            vhost: None,
+            names: vec![self.name().to_owned()],
+        })
     }
 
     pub(super) fn is_moving(&self) -> bool {

@@ -10,6 +10,7 @@ use broker_queue::Queues;
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use machine::metadata::image::Queue;
+use parking_lot::Mutex;
 use sha2::{Digest as _, Sha256};
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout_at};
@@ -20,7 +21,8 @@ use crate::transfer::{self, Plan, Progress, STREAM_OFFSET, SourceQueue};
 
 /// The header with a copy's offset at the source.
 const OFFSET: &str = "x-link-offset";
-/// The header with the link's [`signature`] and an offset. Every earlier message of the source was confirmed here before this one.
+/// The header with the link's [`signature`], an offset and the message's [`digest`]. Every message of the source before that
+/// offset was confirmed here before this one.
 const RESUME: &str = "x-link-resume";
 
 const WAY_OUT: &str = "to copy it from its start, delete the stream here";
@@ -46,6 +48,15 @@ pub(super) struct Resume {
     from: Option<i64>,
     /// The offsets from there on that are here already.
     copied: BTreeSet<i64>,
+    /// The last copy.
+    witness: Option<Witness>,
+}
+
+/// A message that the source's stream has had. RabbitMQ tells no id of a stream, so this shows whether it is still the same one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Witness {
+    offset: i64,
+    digest: u64,
 }
 
 /// Whether a pump's failure says that the source's stream does not continue the one here.
@@ -70,7 +81,11 @@ impl Resume {
                 return Ok(resume);
             };
             let mut marks = page.into_iter().rev().filter_map(|of| mark(of, link));
-            if !marks.all(|(offset, from)| resume.add(offset, from)) {
+            let goes_on = marks.all(|(witness, from)| {
+                resume.witness.get_or_insert(witness);
+                resume.add(witness.offset, from)
+            });
+            if !goes_on {
                 return Ok(resume);
             }
             before = Some(first);
@@ -94,8 +109,10 @@ impl Resume {
         progress: watch::Receiver<Progress>,
         plan: impl FnOnce(Box<dyn transfer::Source>) -> Plan,
     ) -> Plan {
+        let witness = Arc::new(Mutex::new(self.witness));
         let mut plan = plan(Box::new(Continued {
             tap,
+            witness: Arc::clone(&witness),
             reached: self.copied.last().map(|last| last.saturating_add(1)),
             progress: progress.clone(),
         }));
@@ -106,9 +123,12 @@ impl Resume {
             let offset = offset_of(delivery).ok_or("it has no offset")?;
             let first = *first.get_or_init(|| offset);
             let from = progress.borrow().next_offset.unwrap_or(first);
+            let digest = digest(&delivery.message);
+            let seen = Witness { offset, digest };
+            *witness.lock() = Some(seen);
             match self.copied.contains(&offset) {
                 true => Ok(None),
-                false => marked(&delivery.message, &link, offset, from).map(Some),
+                false => marked(&delivery.message, &link, seen, from).map(Some),
             }
         }));
         plan
@@ -124,30 +144,52 @@ fn offset_of(delivery: &Delivery) -> Option<i64> {
     properties.headers?.get(STREAM_OFFSET)?.as_int()
 }
 
-fn marked(message: &Message, link: &str, offset: i64, from: i64) -> Result<Message, String> {
+/// It leaves the headers out, because releases of RabbitMQ add different ones.
+fn digest(message: &Message) -> u64 {
+    let properties = Properties::parse(message.properties.clone()).unwrap_or_default();
+    let id = properties.message_id.as_ref().map_or("", |id| id.as_str());
+    let mut hasher = Sha256::new();
+    hasher.update(properties.timestamp.unwrap_or_default().to_be_bytes());
+    for part in [id, message.routing_key.as_str()] {
+        hasher.update(part);
+        hasher.update(b"\0");
+    }
+    hasher.update(&message.body);
+    let digest: [u8; 32] = hasher.finalize().into();
+    u64::from_be_bytes(digest.first_chunk().copied().unwrap_or_default())
+}
+
+fn marked(message: &Message, link: &str, own: Witness, from: i64) -> Result<Message, String> {
+    let Witness { offset, digest } = own;
     let properties = Properties::parse(message.properties.clone());
     let mut properties = properties.map_err(|error| error.to_string())?;
     let headers = properties.headers.get_or_insert_default();
     headers.remove(STREAM_OFFSET);
     headers.set(OFFSET, Value::I64(offset));
-    headers.set(RESUME, text(&format!("{link} {from}")));
+    headers.set(RESUME, text(&format!("{link} {from} {digest:x}")));
     Ok(Message {
         properties: properties.to_bytes(),
         ..message.clone()
     })
 }
 
-/// The offset of a copy that `link` has made, and the offset to resume from.
-fn mark(properties: Bytes, link: &str) -> Option<(i64, i64)> {
+/// A copy that `link` has made, and the offset to resume from.
+fn mark(properties: Bytes, link: &str) -> Option<(Witness, i64)> {
     let headers = Properties::parse(properties).ok()?.headers?;
-    let (name, from) = headers.get(RESUME)?.as_text()?.split_once(' ')?;
+    let (name, rest) = headers.get(RESUME)?.as_text()?.split_once(' ')?;
     (name == link).then_some(())?;
-    Some((headers.get(OFFSET)?.as_int()?, from.parse().ok()?))
+    let (from, digest) = rest.split_once(' ')?;
+    let witness = Witness {
+        offset: headers.get(OFFSET)?.as_int()?,
+        digest: u64::from_str_radix(digest, 16).ok()?,
+    };
+    Some((witness, from.parse().ok()?))
 }
 
-/// RabbitMQ moves an offset that it lacks to the nearest one, so each new consumer looks at both ends first.
+/// RabbitMQ moves an offset that it lacks to the nearest one, so each new consumer looks at both ends first, and at the witness.
 struct Continued {
     tap: Tap,
+    witness: Arc<Mutex<Option<Witness>>>,
     reached: Option<i64>,
     progress: watch::Receiver<Progress>,
 }
@@ -161,13 +203,23 @@ impl transfer::Source for Continued {
             };
             let (connection, name) = (&queue.connection, &*queue.name);
             let first = read(connection, name, Edge::First, OVERDUE_AFTER).await?;
-            let fault = match first {
+            let fault = match first.as_ref().and_then(offset_of) {
                 Some(first) if first > next => format!(
                     "it has deleted the offsets {next} to {} before they were copied",
                     first - 1
                 ),
-                Some(_) if end(connection, name, OVERDUE_AFTER).await? >= Some(next) => {
-                    return Ok(queue);
+                Some(first) if end(connection, name, OVERDUE_AFTER).await? >= Some(next) => {
+                    let witness = *self.witness.lock();
+                    let Some(witness) = witness.filter(|of| of.offset >= first) else {
+                        return Ok(queue);
+                    };
+                    if witness.is_in(connection, name).await? {
+                        return Ok(queue);
+                    }
+                    format!(
+                        "its stream has another message at the offset {}, so it was created again",
+                        witness.offset
+                    )
                 }
                 _ => format!(
                     "its stream ends before the offset {next}, and may have been created again"
@@ -178,9 +230,23 @@ impl transfer::Source for Continued {
     }
 }
 
+impl Witness {
+    async fn is_in(self, connection: &Connection, stream: &str) -> Result<bool, Error> {
+        let found = read(connection, stream, Edge::At(self.offset), OVERDUE_AFTER).await?;
+        let found = found.ok_or_else(|| {
+            Error::Unusable(format!(
+                "stream '{stream}' does not deliver the offset {}",
+                self.offset
+            ))
+        })?;
+        Ok(offset_of(&found) == Some(self.offset) && digest(&found.message) == self.digest)
+    }
+}
+
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Edge {
     First,
+    At(i64),
     Last,
 }
 
@@ -191,6 +257,7 @@ pub(super) async fn end(
     patience: Duration,
 ) -> Result<Option<i64>, Error> {
     let last = read(connection, stream, Edge::Last, patience).await?;
+    let last = last.as_ref().and_then(offset_of);
     Ok(last.map(|last| last.saturating_add(1)))
 }
 
@@ -200,13 +267,14 @@ async fn read(
     stream: &str,
     edge: Edge,
     patience: Duration,
-) -> Result<Option<i64>, Error> {
+) -> Result<Option<Delivery>, Error> {
     let (start, prefetch_count) = match edge {
-        Edge::First => ("first", 1),
-        Edge::Last => ("last", u16::MAX),
+        Edge::First => (text("first"), 1),
+        Edge::At(offset) => (Value::I64(offset), 1),
+        Edge::Last => (text("last"), u16::MAX),
     };
     let mut arguments = Table::default();
-    arguments.set(STREAM_OFFSET, text(start));
+    arguments.set(STREAM_OFFSET, start);
     let qos = basic::Qos {
         prefetch_count,
         ..basic::Qos::default()
@@ -219,10 +287,10 @@ async fn read(
     let mut channel = connection.channel().await?;
     channel.call(qos.into()).await?;
     channel.call(consume.into()).await?;
-    let (mut deadline, mut limit, mut offset) = (Instant::now() + patience, None, None);
+    let (mut deadline, mut limit, mut found) = (Instant::now() + patience, None, None);
     while let Ok(event) = timeout_at(deadline, channel.receive()).await {
         match event?.0 {
-            Event::Delivered(delivery) => offset = offset.max(offset_of(&delivery)),
+            Event::Delivered(delivery) => found = Some(delivery),
             Event::Unreadable(why) => {
                 return Err(Error::Unusable(format!(
                     "a message of stream '{stream}' cannot be read: {why}"
@@ -231,12 +299,12 @@ async fn read(
             _ => continue,
         }
         let now = Instant::now();
-        if edge == Edge::First || *limit.get_or_insert(now + READ_MAX) < now {
+        if edge != Edge::Last || *limit.get_or_insert(now + READ_MAX) < now {
             break;
         }
         deadline = now + SILENCE;
     }
-    Ok(offset)
+    Ok(found)
 }
 
 #[cfg(test)]
@@ -260,13 +328,18 @@ mod tests {
             properties: Properties::default().to_bytes(),
             ..Message::default()
         };
-        let copy = marked(&message, "old", 7, 5).unwrap();
-        assert_eq!(mark(copy.properties.clone(), "old"), Some((7, 5)));
+        let own = Witness {
+            offset: 7,
+            digest: digest(&message),
+        };
+        let copy = marked(&message, "old", own, 5).unwrap();
+        assert_eq!(digest(&copy), own.digest);
+        assert_eq!(mark(copy.properties.clone(), "old"), Some((own, 5)));
         assert_eq!(mark(copy.properties, "other"), None);
 
         let (first, second) = (signature("old", "a cluster"), signature("old", "another"));
-        let copy = marked(&message, &first, 7, 5).unwrap();
-        assert_eq!(mark(copy.properties.clone(), &first), Some((7, 5)));
+        let copy = marked(&message, &first, own, 5).unwrap();
+        assert_eq!(mark(copy.properties.clone(), &first), Some((own, 5)));
         assert_eq!(mark(copy.properties, &second), None);
     }
 }

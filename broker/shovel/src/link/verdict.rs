@@ -32,6 +32,8 @@ pub(super) fn backlog(
 ) -> Vec<(QueueName, u64)> {
     let queues = observed.within(vhosts).filter_map(|(name, queue)| {
         let left = match queue.route {
+            // The position of a pump that has failed may be one in a stream that the source has deleted since.
+            Route::Stream if queue.fault().is_some() => queue.remaining().unwrap_or(1).max(1),
             Route::Stream => queue.remaining().unwrap_or(1),
             Route::Queue => {
                 let pending = queue.pump.as_ref().map_or(0, |pump| pump.pending);

@@ -3,7 +3,9 @@
 use std::sync::Arc;
 
 use amqp_wire::Value;
+use broker_queue::Admission;
 use machine::metadata::image::Queue;
+use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
@@ -13,7 +15,7 @@ use crate::link::line::{Line, Tap};
 use crate::link::protocol::{Pumping, Report};
 use crate::link::stream::{Resume, signature};
 use crate::question::QueueName;
-use crate::transfer::{Destination, LocalQueue, Plan, Progress, State};
+use crate::transfer::{Destination, LocalQueue, Plan, Progress, Rewrite, State};
 
 /// The source's own consumers come first. RabbitMQ's federation has the same priority.
 const GATED_PRIORITY: i32 = -1;
@@ -160,7 +162,7 @@ impl Slot {
         let own_stop = stop.clone();
         let task = tokio::spawn(async move {
             let _visit = visit;
-            let plan = if is_stream {
+            let mut plan = if is_stream {
                 let link = signature(&link, &tap.line.pinned);
                 let finding = Box::pin(Resume::find(&queues, &queue, &link));
                 match own_stop.run_until_cancelled(finding).await {
@@ -171,8 +173,36 @@ impl Slot {
             } else {
                 plan(Box::new(tap))
             };
+            plan.rewrite = Some(checked(plan.rewrite.take(), Admission::new(queues, queue)));
             plan.run(sender, own_stop).await;
         });
         self.pump = Some(Pump { setup, stop, task });
     }
+}
+
+/// A message that a schema check or a contract refuses makes the pump stuck, and stays at the source.
+fn checked(rewrite: Option<Rewrite>, admission: Admission) -> Rewrite {
+    let admission = Mutex::new(admission);
+    Box::new(move |delivery, ends| {
+        let rewritten = match &rewrite {
+            Some(rewrite) => rewrite(delivery, ends)?,
+            None => Some(delivery.message.clone()),
+        };
+        let Some(message) = rewritten else {
+            return Ok(None);
+        };
+        let shown = || broker_queue::Message {
+            routing_key: message.routing_key.as_str().into(),
+            properties: message.properties.clone(),
+            body: message.body.clone(),
+            ..broker_queue::Message::default()
+        };
+        let fault = admission.lock().fault(message.exchange.as_str(), shown);
+        match fault {
+            Some(fault) => Err(format!(
+                "a check here refuses it, unless you change the check: {fault}"
+            )),
+            None => Ok(Some(message)),
+        }
+    })
 }
