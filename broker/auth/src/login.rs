@@ -187,7 +187,12 @@ impl Login {
             return true;
         }
         match image.users.get(&*self.name) {
-            Some(user) => user.is_deleted() && (self.is_stored || self.trusted),
+            Some(user) if user.is_deleted() => self.is_stored || self.trusted,
+            // A stored user is trusted only as an importer, which needs the tag.
+            Some(user) => {
+                let is_administrator = |tag: &Arc<str>| **tag == *ADMINISTRATOR;
+                self.is_stored && self.trusted && !user.tags.iter().any(is_administrator)
+            }
             None => self.is_stored,
         }
     }

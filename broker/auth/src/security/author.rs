@@ -1,5 +1,6 @@
 //! The user in whose name the broker acts long after a request, as a shovel's local end does.
 
+use machine::metadata::image::Image;
 use serde::{Deserialize, Serialize};
 
 use super::Security;
@@ -39,16 +40,6 @@ impl Author {
             checks_acls: false,
         }
     }
-
-    /// The same user, as an administrator who imports definitions.
-    #[must_use]
-    pub fn importing(self) -> Self {
-        Self {
-            is_importer: true,
-            checks_acls: false,
-            ..self
-        }
-    }
 }
 
 impl Security {
@@ -67,6 +58,15 @@ impl Security {
             is_importer: false,
             checks_acls: origin.listener.checks_acls,
         }
+    }
+
+    /// The author of an import. It has an administrator's rights only if they outlast the request.
+    pub fn importer(&self, origin: &Origin, login: &Login) -> Author {
+        let mut author = self.author(origin, login);
+        if stays_administrator(&self.image(), login) {
+            (author.is_importer, author.checks_acls) = (true, false);
+        }
+        author
     }
 
     /// The author with its present rights. An administrator may publish with any `user_id`.
@@ -93,9 +93,8 @@ impl Security {
             Account::Broker => Login::trusted(name),
             _ => return Err(format!("its author '{name}' is deleted")),
         };
-        let is_demoted = login.is_stored() && !login.has_tag(ADMINISTRATOR);
         let mut login = match author.is_importer {
-            true if is_demoted => {
+            true if !login.has_tag(ADMINISTRATOR) => {
                 return Err(format!("its author '{name}' is no administrator any more"));
             }
             true => login.into_trusted(),
@@ -105,5 +104,55 @@ impl Security {
             login.tags.push("impersonator".into());
         }
         Ok(login)
+    }
+}
+
+/// The tags of a token end with the token, so they do not count.
+fn stays_administrator(image: &Image, login: &Login) -> bool {
+    login.is_trusted() || Login::of(image, &login.name, Proof::Password).has_tag(ADMINISTRATOR)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use machine::metadata::user::User;
+
+    use super::*;
+
+    fn image_with_ann(tag: &str) -> Image {
+        let user = User {
+            name: "ann".into(),
+            password_hash: "".into(),
+            hashing_algorithm: crate::users::SHA256.into(),
+            tags: vec![tag.into()],
+            limits: Default::default(),
+        };
+        let mut image = Image::default();
+        image.users.insert("ann".into(), Arc::new(user));
+        image
+    }
+
+    #[test]
+    fn the_tag_of_a_token_makes_no_importer() {
+        let mut token = Login::unstored("ann", Proof::Token);
+        token.tags.push(ADMINISTRATOR.into());
+        assert!(!stays_administrator(&Image::default(), &token));
+        assert!(!stays_administrator(&image_with_ann("monitoring"), &token));
+        assert!(stays_administrator(&image_with_ann(ADMINISTRATOR), &token));
+        assert!(stays_administrator(
+            &Image::default(),
+            &Login::trusted("ann")
+        ));
+    }
+
+    #[test]
+    fn the_login_of_an_importer_ends_with_its_tag() {
+        let (before, after) = (image_with_ann(ADMINISTRATOR), image_with_ann("monitoring"));
+        let own = Login::of(&before, "ann", Proof::Password);
+        assert!(!own.is_revoked(&after));
+        let importer = own.into_trusted();
+        assert!(!importer.is_revoked(&before));
+        assert!(importer.is_revoked(&after));
     }
 }

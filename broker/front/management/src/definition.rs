@@ -195,8 +195,7 @@ async fn import_into_vhost(
 }
 
 fn importer(api: &Api, visitor: &Visitor) -> broker_auth::Author {
-    let author = api.front.security.author(&visitor.origin, &visitor.login);
-    author.importing()
+    api.front.security.importer(&visitor.origin, &visitor.login)
 }
 
 /// RabbitMQ's 204 when all was imported; otherwise what was left out and why, and how many objects were imported.
