@@ -37,6 +37,7 @@ pub(crate) fn plan(key: &Key, cluster_name: &str, shovel: Shovel, [from, to]: [D
         consumer_arguments: shovel.consumer_arguments.clone(),
         limit: shovel.limit,
         reconnect_delay: shovel.reconnect_delay,
+        drops_unroutable: shovel.drops_unroutable,
         ..Plan::new(key.to_string(), source, destination)
     };
     let rewriter = Rewriter::new(key, cluster_name, shovel);

@@ -2,6 +2,7 @@
 
 import json
 import subprocess
+import sys
 from urllib.parse import quote
 
 import pika
@@ -12,6 +13,21 @@ from shovelling import PASSWORD, QUORUM, Side, definitions, numbered
 from waiting import IS_SLOW, free_port, until
 
 SMALL = {"x-max-length": 10, "x-overflow": "reject-publish"}
+
+
+def despite_outages(action):
+    """A broker answers 541 when a quorum has not answered for 30 s. A client then connects again."""
+
+    def attempt():
+        try:
+            return [action()]
+        except pika.exceptions.ConnectionClosedByBroker as error:
+            if error.reply_code != 541:
+                raise
+            print(f"trying again after {error}", file=sys.stderr)
+            return None
+
+    return until("a quorum", attempt)[0]
 
 
 class Scenes(LinkCase):
@@ -80,6 +96,36 @@ class Quick(Scenes):
         here.await_shovel("s", "no route", forwarded=0)
         here.declare("to", exchange="later")
         self.assertEqual(here.bodies("to", 50), numbered(50))
+
+    def test_a_shovel_may_drop_messages_without_a_route(self):
+        here = Side(self.target())
+        here.declare("from")
+        here.publish("from", numbered(50))
+        here.shovel("s", src_queue="from", dest_exchange="amq.fanout", dest_drop_unroutable=True)
+        here.await_shovel("s", state="running", forwarded=0, dropped=50, pending=0)
+
+    def test_one_full_queue_of_an_exchange_loses_nothing_and_slows_the_repeats(self):
+        here = Side(self.target())
+        here.declare("small", SMALL, exchange="amq.fanout")
+        here.declare("large", exchange="amq.fanout")
+        here.publish("small", numbered(10))
+        here.declare("from")
+        here.publish("from", [b"late"])
+        here.shovel("s", src_queue="from", dest_exchange="amq.fanout")
+        here.await_shovel("s", "grow to 10 minutes", blocked_status="blocked", forwarded=0)
+        self.assertEqual(here.bodies("small", 11), [*numbered(10), b"late"])
+        here.await_shovel("s", blocked_status="running", forwarded=1, pending=0)
+        self.assertIn(here.counts("large")[0], range(2, 15))
+
+    def test_an_imported_shovel_stops_when_its_author_is_no_administrator_any_more(self):
+        here = Side(self.target())
+        here.user("ann", "administrator")
+        here.http("DELETE", "permissions/%2F/ann")
+        value = {"src-uri": "amqp://", "src-queue": "from", "dest-uri": "amqp://", "dest-queue": "to"}
+        here.http("POST", "definitions", {"parameters": [{"vhost": "/", "component": "shovel", "name": "s", "value": value}]}, "ann")
+        here.await_shovel("s", state="running")
+        here.http("PUT", "users/ann", {"password": PASSWORD, "tags": "monitoring"})
+        here.await_shovel("s", "no administrator any more", state="terminated")
 
     def test_a_limit_deletes_the_shovel(self):
         here = Side(self.target())
@@ -172,7 +218,7 @@ class Quick(Scenes):
     def test_a_shovel_runs_on_one_broker_and_moves_when_that_ends(self):
         remote, here = Side(self.target()), Side(self.target(3))
         remote.declare("from")
-        here.declare("to", QUORUM)
+        despite_outages(lambda: here.declare("to", QUORUM))
         here.shovel("s", src_uri=remote.uri(), src_queue="from", dest_queue="to", src_prefetch_count=20)
         for start, end in ((0, "stop"), (3000, "kill")):
             node = here.await_shovel("s", state="running")["node"]
@@ -182,7 +228,8 @@ class Quick(Scenes):
             getattr(broker, end)()
             self.assertNotEqual(here.await_shovel("s", state="running")["node"], node)
             last = b"%d" % (start + 2999)
-            bodies = [body for _, _, body in here.take_until("to", lambda taken, last=last: taken[-1][2] == last)]
+            messages = despite_outages(lambda last=last: here.take_until("to", lambda taken: taken[-1][2] == last))
+            bodies = [body for _, _, body in messages]
             self.assertEqual(bodies if end == "stop" else list(dict.fromkeys(bodies)), numbered(3000, start))
             broker.start()
             here.await_shovel("s", state="running", node=node)

@@ -72,6 +72,7 @@ fn common(image: &Image, status: &Status) -> Value {
         "vhost": status.key.vhost,
         "timestamp": since.strftime("%Y-%m-%d %H:%M:%S").to_string(),
         "forwarded": progress.forwarded,
+        "dropped": progress.dropped,
         "pending": progress.pending,
     })
 }
@@ -182,7 +183,6 @@ fn link(image: &Image, status: &Status) -> Value {
         "upstream": key.upstream,
         "status": state,
         "uri": progress.source_uri,
-        "dropped": progress.dropped,
     });
     let error = reason(&progress.state).map_or_else(|| json!({}), |why| json!({ "error": why }));
     merge(merge(common(image, status), own), error)

@@ -1,4 +1,6 @@
 //! Joins the frames of a connection's channels to events. Pure.
+//!
+//! An event owns its bytes. A slice of the read buffer would keep all of that buffer, and the event's charge would not count it.
 
 use std::collections::BTreeMap;
 
@@ -37,7 +39,7 @@ impl Assembly {
     /// The caller passes only the frames of channels that it has opened.
     pub(super) fn take(&mut self, frame: Frame) -> Result<Option<Event>, Error> {
         let partial = match (frame.kind, self.partial.remove(&frame.channel)) {
-            (Kind::Method, None) => match begin(frame.payload)? {
+            (Kind::Method, None) => match begin(Bytes::copy_from_slice(&frame.payload))? {
                 event @ Event::Method(_) => return Ok(Some(event)),
                 event => Partial {
                     event,
@@ -47,9 +49,9 @@ impl Assembly {
                 },
             },
             (Kind::Header, Some(partial)) if partial.missing_bytes.is_none() => {
-                self.take_header(partial, frame.payload)?
+                self.take_header(partial, Bytes::copy_from_slice(&frame.payload))?
             }
-            (Kind::Body, Some(partial)) => partial.with_body(frame.payload)?,
+            (Kind::Body, Some(partial)) => partial.with_body(&frame.payload)?,
             (kind, _) => return Err(Error::Protocol(format!("a {kind:?} frame is out of place"))),
         };
         if partial.missing_bytes != Some(0) {
@@ -83,7 +85,7 @@ impl Assembly {
 }
 
 impl Partial {
-    fn with_body(mut self, part: Bytes) -> Result<Self, Error> {
+    fn with_body(mut self, part: &[u8]) -> Result<Self, Error> {
         let missing = (self.missing_bytes).and_then(|bytes| bytes.checked_sub(part.len() as u64));
         if missing.is_none() {
             let why = "a body is longer than its header says".to_owned();
@@ -91,9 +93,11 @@ impl Partial {
         }
         self.missing_bytes = missing;
         match message_of(&mut self.event) {
-            Some(message) if missing == Some(0) && self.body.is_empty() => message.body = part,
+            Some(message) if missing == Some(0) && self.body.is_empty() => {
+                message.body = Bytes::copy_from_slice(part);
+            }
             Some(message) => {
-                self.body.extend_from_slice(&part);
+                self.body.extend_from_slice(part);
                 if missing == Some(0) {
                     message.body = self.body.split().freeze();
                 }
@@ -179,6 +183,15 @@ mod tests {
             let events = events(delivery(body)).unwrap();
             assert!(matches!(&events[..], [Event::Delivered(of)] if of.message.body == body));
         }
+    }
+
+    #[test]
+    fn a_message_keeps_no_part_of_the_read_buffer() {
+        let mut input = delivery(b"1");
+        let written = input.split();
+        let events = events(written).unwrap();
+        assert!(input.freeze().is_unique());
+        assert_eq!(events.len(), 1);
     }
 
     #[test]

@@ -28,6 +28,7 @@ pub(crate) struct Shovel {
     pub(crate) properties: Properties,
     pub(crate) adds_forward_headers: bool,
     pub(crate) adds_timestamp: bool,
+    pub(crate) drops_unroutable: bool,
     /// `None`: the shovel does not reconnect.
     pub(crate) reconnect_delay: Option<Duration>,
 }
@@ -65,6 +66,7 @@ impl Shovel {
             properties: read_properties(properties, &fields.table(properties)?)?,
             adds_forward_headers: fields.flag(forward)?,
             adds_timestamp: fields.flag(timestamp)?,
+            drops_unroutable: fields.flag("dest-drop-unroutable")?,
             reconnect_delay: Some(fields.reconnect_delay()?).filter(|delay| !delay.is_zero()),
         };
         if shovel.queue.is_some() && shovel.exchange.as_ref().is_some_and(|of| !of.is_empty()) {

@@ -23,9 +23,15 @@ impl Backoff {
 
     /// Failures during one wait count as one.
     pub(super) fn fail(&mut self, now: Instant) {
+        self.fail_up_to(self.longest, now);
+    }
+
+    /// As [`Self::fail`], with another longest wait.
+    pub(super) fn fail_up_to(&mut self, longest: Duration, now: Instant) {
         if self.waits_until(now).is_none() {
-            self.until = Some(now + self.next);
-            self.next = (self.next * 2).min(self.longest);
+            let wait = self.next.min(longest);
+            self.until = Some(now + wait);
+            self.next = wait * 2;
         }
     }
 
@@ -36,5 +42,21 @@ impl Backoff {
 
     pub(super) fn waits_until(&self, now: Instant) -> Option<Instant> {
         self.until.filter(|until| *until > now)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_failure_brings_its_own_longest_wait() {
+        let (second, mut now) = (Duration::from_secs(1), Instant::now());
+        let mut backoff = Backoff::new(second, second * 2);
+        for (longest, wait) in [(2, 1), (2, 2), (2, 2), (9, 4), (9, 8), (9, 9), (2, 2)] {
+            backoff.fail_up_to(second * longest, now);
+            assert_eq!(backoff.waits_until(now), Some(now + second * wait));
+            now += second * wait;
+        }
     }
 }

@@ -12,6 +12,9 @@ use crate::client::{Charge, Delivery, Message};
 #[cfg(test)]
 mod tests;
 
+/// The header that a delayed exchange reads.
+const DELAY: &[u8] = b"x-delay";
+
 #[derive(Default)]
 pub(super) struct Window {
     entries: VecDeque<Entry>,
@@ -69,6 +72,8 @@ pub(super) struct Verdict {
     pub(super) has_accepted: bool,
     pub(super) has_nacked: bool,
     pub(super) has_returned: bool,
+    /// An exchange may have passed on a message that it has refused.
+    pub(super) may_be_kept: bool,
 }
 
 impl Window {
@@ -184,6 +189,8 @@ impl Window {
             self.unsent_from = self.unsent_from.min(number);
             verdict.has_nacked |= !is_ack;
             verdict.has_returned |= is_ack;
+            let is_kept = |of: &mut Entry| may_be_kept(&of.to_publish, is_ack);
+            verdict.may_be_kept |= self.entry(number).is_some_and(is_kept);
             Stage::Unsent
         };
         verdict.has_accepted |= stage != Stage::Unsent;
@@ -256,4 +263,12 @@ impl Window {
         let index = usize::try_from(number.checked_sub(self.first)?).ok()?;
         self.entries.get_mut(index)
     }
+}
+
+/// One full queue of an exchange causes a nack, though the others take the message. RabbitMQ's delayed exchange returns a
+/// message that it routes later.
+fn may_be_kept(message: &Message, is_returned: bool) -> bool {
+    let is_delay = |part: &[u8]| part == DELAY;
+    !message.exchange.is_empty()
+        && (!is_returned || message.properties.windows(DELAY.len()).any(is_delay))
 }

@@ -7,14 +7,18 @@ use tokio::time::Instant;
 
 use super::Pump;
 use crate::client::Error;
+use crate::transfer::Destination;
 use crate::transfer::outlet::{Answer, Outlet};
 
 /// How long after a refusal messages are published one at a time.
 const CAREFUL_FOR: Duration = Duration::from_secs(3);
+/// The longest wait before an attempt that may be a duplicate.
+const REPEAT_WAIT_MAX: Duration = Duration::from_secs(600);
 
 const NACKED: &str =
     "the destination refuses a message with basic.nack; its queue may be full or unavailable";
 const UNROUTABLE: &str = "the destination has no route for a message; bind a queue that takes it";
+const MAY_BE_KEPT: &str = "its exchange may have passed it on all the same, so the waits between attempts grow to 10 minutes; restart to try at once";
 
 impl Pump {
     pub(super) async fn open_destination(&mut self) {
@@ -93,8 +97,14 @@ impl Pump {
             } else {
                 UNROUTABLE
             };
-            self.refuse(why.to_owned());
-            self.refusal_retry.fail(Instant::now());
+            if verdict.may_be_kept && matches!(self.plan.destination, Destination::Amqp { .. }) {
+                self.refuse(format!("{why}; {MAY_BE_KEPT}"));
+                self.refusal_retry
+                    .fail_up_to(REPEAT_WAIT_MAX, Instant::now());
+            } else {
+                self.refuse(why.to_owned());
+                self.refusal_retry.fail(Instant::now());
+            }
         } else if verdict.has_accepted {
             self.destination_retry.succeed();
             self.refusal_retry.succeed();

@@ -111,3 +111,16 @@ fn the_offset_does_not_pass_a_message_that_went_back() {
     assert_eq!(window.take_finished(), None);
     assert_eq!((window.len(), window.next_offset), (0, Some(1)));
 }
+
+#[test]
+fn only_an_exchange_may_keep_a_message_that_it_refuses() {
+    let to = |exchange: &str, properties: &'static str| Message {
+        exchange: exchange.into(),
+        properties: Bytes::from(properties),
+        ..message('a')
+    };
+    assert!(may_be_kept(&to("fan", ""), false));
+    assert!(may_be_kept(&to("later", "..x-delay.."), true));
+    assert!(!may_be_kept(&to("fan", ""), true));
+    assert!(!sent("a").confirm(1, false, false).may_be_kept);
+}
