@@ -110,7 +110,9 @@ pub fn run(config: Config) -> BoxFuture<'static, anyhow::Result<()>> {
                 return node.stop().await;
             }
             tracing::info!("broker starts again as a standby");
+            let data_dir = Arc::downgrade(&node.data_dir);
             node.stop().await?;
+            restore::await_release(data_dir).await;
             sockets = restore::bind_again(&config).await?;
         }
     })

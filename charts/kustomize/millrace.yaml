@@ -5264,7 +5264,8 @@ spec:
             ? oldSelf.status.restore.phase in [''Preparing'', ''Copying''] : has(oldSelf.spec.restore))
             || (has(self.spec.restore.follow) && self.spec.restore.follow && !has(self.spec.takeOver)
             && ((has(self.spec.handOver) && self.spec.handOver) || (has(self.spec.restore.discard)
-            && self.spec.restore.discard)))'
+            && self.spec.restore.discard) || (has(oldSelf.status) && has(oldSelf.status.restore)
+            && oldSelf.status.restore.phase == ''Following'')))'
         - fieldPath: .spec.restore
           message: 'a standby needs restore: set takeOver first, and remove both once
             the cluster has taken over'
@@ -8141,7 +8142,8 @@ spec:
             ? oldSelf.status.restore.phase in [''Preparing'', ''Copying''] : has(oldSelf.spec.restore))
             || (has(self.spec.restore.follow) && self.spec.restore.follow && !has(self.spec.takeOver)
             && ((has(self.spec.handOver) && self.spec.handOver) || (has(self.spec.restore.discard)
-            && self.spec.restore.discard)))'
+            && self.spec.restore.discard) || (has(oldSelf.status) && has(oldSelf.status.restore)
+            && oldSelf.status.restore.phase == ''Following'')))'
         - fieldPath: .spec.restore
           message: 'a standby needs restore: set takeOver first, and remove both once
             the cluster has taken over'

@@ -1,6 +1,6 @@
 //! Holds a registered broker back while its cluster is being restored.
 
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use broker_backup::restore::{self, Restores};
@@ -13,6 +13,7 @@ use super::Sockets;
 use super::serving::Parts;
 use crate::Config;
 
+const RELEASE_TIMEOUT: Duration = Duration::from_secs(30);
 const REBIND_TIMEOUT: Duration = Duration::from_secs(10);
 const REBIND_INTERVAL: Duration = Duration::from_millis(50);
 
@@ -48,6 +49,14 @@ pub(super) async fn failed_back(
     let is_standby = |image: &Arc<Image>| image.restore.standby.is_some();
     if !serves || images.wait_for(is_standby).await.is_err() {
         std::future::pending::<()>().await;
+    }
+}
+
+/// A task of the stopped broker may still hold the data directory, and its lock would end the next start.
+pub(super) async fn await_release<T>(data_dir: Weak<T>) {
+    let deadline = Instant::now() + RELEASE_TIMEOUT;
+    while data_dir.strong_count() > 0 && Instant::now() < deadline {
+        sleep(REBIND_INTERVAL).await;
     }
 }
 

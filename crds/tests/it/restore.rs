@@ -42,3 +42,19 @@ fn a_standby_keeps_its_restore_until_it_has_taken_over() {
         assert_eq!(verdict.is_ok(), is_admitted, "{phase}: {verdict:?}");
     }
 }
+
+#[test]
+fn the_store_of_a_standby_can_be_corrected_until_it_takes_over() {
+    let admission = Admission::of("BrokerCluster").unwrap();
+    for (phase, is_admitted) in [("Following", true), ("Finished", false)] {
+        let mut cluster = json!({
+            "apiVersion": "millrace.dev/v1alpha1", "kind": "BrokerCluster", "metadata": { "name": "a" },
+            "spec": { "storage": { "size": "1Gi" }, "restore": { "from": { "url": "s3://a" }, "follow": true } },
+            "status": { "restore": { "phase": phase, "percent": 100 } },
+        });
+        let old = admission.admit(cluster.clone(), None).unwrap();
+        cluster["spec"]["restore"]["from"]["secretName"] = json!("other");
+        let verdict = admission.admit(cluster, Some(&old));
+        assert_eq!(verdict.is_ok(), is_admitted, "{phase}: {verdict:?}");
+    }
+}

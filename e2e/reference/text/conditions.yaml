@@ -254,8 +254,10 @@ BrokerCluster:
       PartitionsMisplaced:
         - Partitions break a zone rule or could use more zones, and no change is under way.
         - See the [runbook](../runbooks/zone-spread-violated.md).
+      NotFollowing: *not-following
     "False":
       Healthy: Every replica is in sync.
+      Following: Every broker of the standby has its point.
       Starting: The brokers of a new cluster are starting.
       Stopped: "`spec.stopped` is true."
       Resuming: The brokers start after a stop. This lasts for at most 5 minutes.

@@ -50,6 +50,12 @@ def await_ready(cluster):
         until(f"broker {broker.node}", lambda broker=broker: not broker.is_running() or broker.is_ready())
 
 
+def serves(broker):
+    """A standby is ready too, so the probe does not tell."""
+    with contextlib.suppress(OSError, Refused):
+        return broker.http("ADMIN", "GET", "/v1/topics") and broker.is_ready()
+
+
 def restart(cluster, settings):
     cluster.kill()
     cluster.settings |= settings
@@ -148,7 +154,8 @@ class StandbyCase(Case):
 class Switching(StandbyCase):
     def test_a_promotion_under_load_loses_nothing_and_the_roles_change_back(self):
         east_store, west_store = self.folder(), self.folder()
-        east = self.backed_up(east_store, 3 if IS_SLOW else 1)
+        # A leader that is fenced on a busy machine would lose writes with acks=1 before the handover.
+        east = self.backed_up(east_store, 3 if IS_SLOW else 1, {"millrace.peer.suspect.ms": 3000})
         load = self.load(east)
         west = self.standby(east_store, 1, west_store.settings(OWN) | BACKUP)
         catch_up(west, east)
@@ -177,6 +184,8 @@ class Switching(StandbyCase):
         orders = west.values("orders")
         verb(west, "hand-over")
         verb(east, "promote")
+        for broker in east.brokers:
+            until(f"the topics on broker {broker.node}", lambda broker=broker: serves(broker))
         self.assertEqual((east.values("orders"), east.drain("quorum"), east.drain("classic")), (orders, [b"west"], []))
         # West still has the keys with which it followed.
         east.produce("orders", [b"east"])
@@ -224,7 +233,7 @@ class Switching(StandbyCase):
 
         ordered_at = time.time()
         started = verb(west, "fail-over")
-        self.assertEqual(started["phase"], "held")
+        self.assertEqual(started["phase"], "finished")
         self.assertGreaterEqual(started["point"]["number"], applied["number"])
         point_at = started["point"]["time_ms"] / 1000
         self.assertGreaterEqual(started["lag_seconds"], ordered_at - point_at - 0.001)
@@ -238,6 +247,18 @@ class Switching(StandbyCase):
         restart(east, west_store.settings(FROM) | FOLLOW)
         catch_up(east, west)
         self.assertEqual(self.restored(east_store).values("orders")[-1], b"only east")
+
+    def test_the_standby_of_a_held_primary_starts_held(self):
+        first_store, east_store = self.folder(), self.folder()
+        first = self.backed_up(first_store)
+        first.topic("orders")
+        first.await_point()
+        first.kill()
+        east = self.restored(first_store, 1, east_store.settings(OWN) | BACKUP)
+        west = self.standby(east_store)
+        catch_up(west, east)
+        self.assertEqual(verb(west, "fail-over")["phase"], "held")
+        self.assertEqual(verb(west, "finish")["phase"], "finished")
 
     def test_a_cluster_keeps_data_that_no_store_has_unless_it_is_told(self):
         east_store, west_store, other = self.folder(), self.folder(), self.folder()

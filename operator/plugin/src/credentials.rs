@@ -2,6 +2,7 @@
 
 use anyhow::{Context as _, Result};
 use api::client::{Access, Login};
+use crds::broker_cluster::RestorePhase;
 use crds::user::{Tag, User};
 use k8s_openapi::api::core::v1::Secret;
 use kube::api::ListParams;
@@ -63,6 +64,14 @@ impl Cluster {
             && (user.status.as_ref()).is_some_and(|status| status.origin.is_some())
     }
 
+    /// A standby accepts only certificates. The `User`s of a former primary still have their origin.
+    fn lacks_users(&self) -> bool {
+        use RestorePhase::{Copying, Following, Preparing};
+        let status = self.object.status.as_ref();
+        let restore = status.and_then(|of| of.restore.as_ref());
+        restore.is_some_and(|of| matches!(of.phase, Preparing | Copying | Following))
+    }
+
     /// Finding no login is no error, because the user may give one with flags.
     pub(super) async fn log_in(&self, service: Service, access: &mut Access) -> Result<()> {
         let needs_login = match service {
@@ -73,7 +82,10 @@ impl Cluster {
         if !needs_login {
             return Ok(());
         }
-        let accounts = self.accounts(service).await?;
+        let accounts = match service == Service::Admin && self.lacks_users() {
+            true => Vec::new(),
+            false => self.accounts(service).await?,
+        };
         let (administrators, others) =
             accounts.split_at(accounts.partition_point(|a| a.is_administrator));
         access.login = self.first_login(administrators).await?;

@@ -5,7 +5,7 @@ use api::client;
 use crds::broker_cluster::{
     BrokerCluster, BrokerClusterSpec, HANDED_OVER, Order, RestorePhase, STANDBY, TakeOver,
 };
-use crds::condition::{AVAILABLE, Finding, Summary};
+use crds::condition::{AVAILABLE, DEGRADED, Finding, Summary};
 use kube::ResourceExt;
 
 use super::pass::Pass;
@@ -69,11 +69,22 @@ fn report(pass: &mut Pass<'_>, view: &View, phase: Option<RestorePhase>) {
         pass.findings.retain(|finding| finding.kind != AVAILABLE);
         pass.findings.push(closed.finding(AVAILABLE, Some(false)));
     }
+    settle_degraded(&mut pass.findings, &cause);
     let Cause { reason, message } = cause;
     match reason {
         FOLLOWING => pass.state = Some(Summary::Ready { reason, message }),
         NOT_FOLLOWING | FAILING_BACK => pass.state = Some(Summary::Reconciling { reason, message }),
         _ => {}
+    }
+}
+
+/// No broker of a standby describes the cluster, so `Degraded` would stay unknown.
+fn settle_degraded(findings: &mut [Finding], cause: &Cause) {
+    let is_open = |of: &&mut Finding| of.kind == DEGRADED && of.holds.is_none();
+    if let Some(finding) = findings.iter_mut().find(is_open)
+        && matches!(cause.reason, FOLLOWING | NOT_FOLLOWING)
+    {
+        *finding = cause.finding(DEGRADED, Some(cause.reason == NOT_FOLLOWING));
     }
 }
 
@@ -130,6 +141,9 @@ async fn take_over(pass: &mut Pass<'_>, view: &View) -> Result<(), Error> {
             "AwaitingHandover",
             "the standby lacks the last point of its primary: set spec.handOver of the primary to true",
         ),
+        Err(error) if error.code() == Some(ErrorCode::Unavailable) => {
+            Cause::new("TakingOver", format!("spec.takeOver waits: {error}"))
+        }
         answer => {
             let problem = answer.doing("take over")?.problem;
             let problem = problem.map(|problem| format!("; {problem}"));
@@ -240,6 +254,20 @@ mod tests {
         ] {
             let (found, cause) = standby(Some(phase), problem);
             assert_eq!((found, cause.reason), (holds, reason));
+        }
+    }
+
+    #[test]
+    fn a_standby_is_degraded_by_its_problem_or_by_its_pods() {
+        for (reason, by_pods, expected) in [
+            (FOLLOWING, None, Some(false)),
+            (NOT_FOLLOWING, None, Some(true)),
+            (FOLLOWING, Some(true), Some(true)),
+            ("NotObserved", None, None),
+        ] {
+            let mut findings = [Cause::new("Pods", "").finding(DEGRADED, by_pods)];
+            settle_degraded(&mut findings, &Cause::new(reason, ""));
+            assert_eq!(findings[0].holds, expected, "{reason}");
         }
     }
 

@@ -30,7 +30,7 @@ use broker_metadata as metadata;
 use broker_raft::Groups;
 use broker_runtime::telemetry::Telemetry;
 use machine::metadata::image::Image;
-use machine::metadata::restore::standby::{Request, Start};
+use machine::metadata::restore::standby::{Request, Standby, Start};
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric as _};
 use prometheus_client::metrics::MetricType;
@@ -42,6 +42,7 @@ use super::{Restores, Settings};
 
 /// A promotion waits this long for the final point. It is shorter than the timeout of the admin client.
 const FINAL_TIMEOUT: Duration = Duration::from_secs(10);
+const CATCHING_UP: &str = "the standby is behind, and has no final point yet; see `millrace restore status`, and check that the primary has handed over";
 
 /// Runs until it is dropped.
 pub(super) async fn run(restores: &Restores, settings: &Settings, store: &Store, groups: &Groups) {
@@ -61,17 +62,23 @@ impl Restores {
     /// Orders a standby to start at the final point of its primary.
     ///
     /// # Errors
-    /// The cluster is no standby, or it has no final point.
+    /// The cluster is no standby, or it has no final point. One that is still catching up is `Unavailable`.
     pub async fn promote(&self) -> Result<ClusterRestore, Refused> {
         let is_decided = |image: &Arc<Image>| {
             image.restore.standby.as_ref().is_none_or(|standby| {
                 standby.order.is_some() || standby.applied.as_ref().is_some_and(|of| of.is_final)
             })
         };
-        let mut images = self.0.metadata.watch();
+        let metadata = &self.0.metadata;
+        let standby = || metadata.image().restore.standby.clone();
+        let (before, asked_ms, mut images) = (standby(), metadata.now_ms(), metadata.watch());
         let decided = async { drop(images.wait_for(is_decided).await) };
+        let is_late = timeout(FINAL_TIMEOUT, decided).await.is_err();
+        let both = before.zip(standby());
+        if is_late && both.is_some_and(|(before, now)| is_catching_up(&before, &now, asked_ms)) {
+            return Err(Refused::Unavailable(CATCHING_UP.to_owned()));
+        }
         // The rule of the order names the missing step.
-        let _late = timeout(FINAL_TIMEOUT, decided).await;
         self.order_start(Start::Promote).await
     }
 
@@ -111,6 +118,13 @@ impl Restores {
     }
 }
 
+/// Whether the standby advances, and has only points from before `asked_ms`. A later one may be final.
+fn is_catching_up(before: &Standby, now: &Standby, asked_ms: i64) -> bool {
+    let applied = now.applied.as_ref();
+    (now.next.is_some() || now.applied != before.applied)
+        && applied.is_none_or(|step| step.source.point.time_ms < asked_ms)
+}
+
 struct Lag(metadata::Handle);
 
 impl fmt::Debug for Lag {
@@ -136,5 +150,62 @@ impl Collector for Lag {
             None,
             MetricType::Gauge,
         )?)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use machine::metadata::restore::Source;
+    use machine::metadata::restore::standby::{Following, Primary, Step};
+    use model::archive::PointRef;
+    use uuid::Uuid;
+
+    use super::*;
+
+    fn step(time_ms: i64) -> Step {
+        let source = Source {
+            timeline: Uuid::nil(),
+            point: PointRef { number: 1, time_ms },
+            cluster_id: String::new(),
+            behind: 0,
+            first_behind: Vec::new(),
+        };
+        Step {
+            id: Uuid::nil(),
+            source,
+            ring: Vec::new(),
+            absent: Vec::new(),
+            is_final: false,
+        }
+    }
+
+    fn standby(applied_ms: i64, next_ms: Option<i64>) -> Standby {
+        let primary = Primary {
+            lineage: Uuid::nil(),
+            store: String::new(),
+            named: None,
+            timeline: Uuid::nil(),
+            origin: None,
+        };
+        let mut standby = Standby::new(Following {
+            primary,
+            keys: String::new(),
+            ring: Vec::new(),
+        });
+        (standby.applied, standby.next) = (Some(step(applied_ms)), next_ms.map(step));
+        standby
+    }
+
+    #[test]
+    fn a_promotion_waits_for_a_standby_that_still_applies_earlier_points() {
+        for (applied_ms, next_ms, waits) in [
+            (10, Some(60), true),
+            (20, None, true),
+            (10, None, false),
+            (60, Some(70), false),
+        ] {
+            let (before, now) = (standby(10, None), standby(applied_ms, next_ms));
+            assert_eq!(is_catching_up(&before, &now, 50), waits, "{applied_ms}");
+        }
     }
 }

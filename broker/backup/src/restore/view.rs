@@ -65,7 +65,9 @@ fn restore(image: &Image, settings: Option<&Settings>, reports: &Reports) -> Clu
     if let Some(attempt) = image.restore.cluster.as_deref().filter(is_current) {
         return attempted(attempt, settings, reports);
     }
-    let ignored = || reports.values().find_map(|report| report.ignored.clone());
+    // The keys of a failback reach the brokers one by one, and are not ignored.
+    let mut plain = reports.values().filter(|report| report.follows.is_none());
+    let ignored = || plain.find_map(|report| report.ignored.clone());
     let store = settings.map(Settings::store).or_else(ignored);
     let (phase, message) = match &store {
         None if image.is_restoring() => (RestorePhase::Preparing, "preparing a restore".to_owned()),
@@ -275,6 +277,18 @@ pub(super) fn planned(id: &str, job: &Job) -> RestoreJob {
 mod tests {
     use super::super::report::Report;
     use super::*;
+
+    #[test]
+    fn a_broker_that_lacks_the_keys_of_a_failback_reports_no_ignored_restore() {
+        let report = Report {
+            ignored: Some("s3://west".to_owned()),
+            follows: Some("keys".to_owned()),
+            ..Report::default()
+        };
+        let reports = Reports::from([(BrokerId(1), report)]);
+        let shown = cluster(&Image::default(), None, &reports, 0);
+        assert_eq!((shown.phase, shown.problem), (RestorePhase::None, None));
+    }
 
     #[test]
     fn a_job_names_a_worker_or_a_controller_without_a_store() {

@@ -91,5 +91,7 @@ fn parts(
         true => tiers::adopt(&mut image, state.tiers.iter().copied()),
         false => tiers::drop_settings(&mut image),
     }
+    // The opening keeps the primary's hold, and nothing else of this record.
+    image.restore.cluster.clone_from(&parent.restore.cluster);
     Ok(Ok(cluster::parts(&image)))
 }

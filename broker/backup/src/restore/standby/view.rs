@@ -135,6 +135,9 @@ pub(in crate::restore) fn note_take_over(shown: &mut ClusterRestore, image: &Ima
             "the cluster was promoted at the primary's final point, {}",
             time(point.time_ms)
         );
+        if image.is_restore_held() {
+            shown.message += "; it is held as the primary was, until `millrace restore finish`";
+        }
     } else {
         let lag = age_seconds(point.time_ms, order.at_ms);
         shown.lag_seconds = Some(lag);

@@ -111,6 +111,7 @@ impl Image {
         let revision_base = content.restore.revision_base;
         let archive = content.archive.clone();
         let jobs = content.restore.jobs.clone();
+        let was_held = content.is_restore_held();
         let mut image = self.with_content_of(content);
         image.restore.jobs = jobs;
         image.archive = archive;
@@ -119,7 +120,8 @@ impl Image {
         image.restore.staged.clear();
         let taken_over = image.restore.standby.take().and_then(|of| of.take_over());
         image.restore.taken_over = taken_over;
-        match taken_over.is_some_and(|of| of.is_lossless) {
+        // A standby goes on as its primary would have, so it is held only if that was.
+        match taken_over.is_some() && !was_held {
             true => set_phase(&mut image, Phase::Finished),
             false => set_phase(&mut image, Phase::Held),
         }

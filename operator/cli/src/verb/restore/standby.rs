@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use anyhow::{Result, bail};
-use api::admin::{ClusterRestore, HandoverPhase, RestorePhase};
+use api::admin::{ClusterRestore, ErrorCode, HandoverPhase, RestorePhase};
 use api::client::{Admin, Error};
 
 use crate::output::{Consent, Format, Loss, done, note};
@@ -58,8 +58,25 @@ fn may_pass(error: &Error) -> bool {
     error.is_transient() || matches!(error, Error::Refused { status: 503, .. })
 }
 
+/// Repeats an order while the brokers elect a controller, or while a standby catches up.
+async fn order<T, F: Future<Output = Result<T, Error>>>(send: impl Fn() -> F) -> Result<T> {
+    let mut waiting = Waiting::default();
+    loop {
+        let is_patient = waiting.failures < FAILURES_MAX;
+        let problem = match Box::pin(send()).await {
+            Err(error) if is_patient && error.code() == Some(ErrorCode::Unavailable) => {
+                error.to_string()
+            }
+            answer => return Ok(answer?),
+        };
+        waiting.failures += 1;
+        waiting.tell(Some(&problem)).await;
+    }
+}
+
 pub(super) async fn promote(admin: &Admin, format: Format) -> Result<()> {
-    started(admin, format, admin.promote_standby().await?, true).await
+    let cluster = order(|| admin.promote_standby()).await?;
+    started(admin, format, cluster, true).await
 }
 
 pub(super) async fn fail_over(admin: &Admin, format: Format, consent: Consent) -> Result<()> {
@@ -78,7 +95,8 @@ pub(super) async fn fail_over(admin: &Admin, format: Format, consent: Consent) -
     if !consent.required(format, loss).await? {
         return Ok(());
     }
-    started(admin, format, admin.fail_over_standby().await?, false).await
+    let cluster = order(|| admin.fail_over_standby()).await?;
+    started(admin, format, cluster, false).await
 }
 
 async fn started(
@@ -108,12 +126,12 @@ impl HandOver {
     pub(super) async fn run(self, admin: &Admin, format: Format) -> Result<()> {
         let (mut handover, passing, wanted) = match self.cancel {
             true => (
-                admin.cancel_handover().await?,
+                order(|| admin.cancel_handover()).await?,
                 HandoverPhase::Reopening,
                 HandoverPhase::None,
             ),
             false => (
-                admin.hand_over().await?,
+                order(|| admin.hand_over()).await?,
                 HandoverPhase::Closing,
                 HandoverPhase::Final,
             ),

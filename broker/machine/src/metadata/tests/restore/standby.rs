@@ -61,18 +61,26 @@ fn seal(cluster: &Cluster) -> Order {
 }
 
 fn stage_sealed(cluster: &mut Cluster) {
+    stage_sealed_of(cluster, Phase::Finished);
+}
+
+/// `primary` is the phase of the primary's own restore.
+fn stage_sealed_of(cluster: &mut Cluster, primary: Phase) {
     cluster.done(seal(cluster).into());
-    let parts = cluster::parts(&transplant(&parent().image, &cluster.image, &ids(cluster)));
-    let attempt = Attempt {
+    let mut image = transplant(&parent().image, &cluster.image, &ids(cluster));
+    let mut attempt = Attempt {
         id: ATTEMPT,
         keys: String::new(),
         store: String::new(),
         source: source(),
         brokers: ids(cluster),
-        parts: parts.len(),
+        parts: 0,
         bytes: 0,
-        phase: Phase::Copying,
+        phase: primary,
     };
+    image.restore.cluster = Some(attempt.clone().into());
+    let parts = cluster::parts(&image);
+    (attempt.parts, attempt.phase) = (parts.len(), Phase::Copying);
     cluster.done(Order::Begin(Box::new(attempt)).into());
     for (number, text) in parts.into_iter().enumerate() {
         let attempt = ATTEMPT;
@@ -117,7 +125,8 @@ fn a_standby_starts_only_by_an_order_and_is_promoted_only_at_a_final_point() {
     assert!(is_refused(&mut cluster, Order::Withdraw));
     stage_sealed(&mut cluster);
     cluster.done(open(&cluster));
-    assert!(cluster.image.is_restore_held() && cluster.image.restore.standby.is_none());
+    assert!(!cluster.image.is_restore_held() && cluster.image.restore.standby.is_none());
+    assert!(!cluster.image.restore.taken_over.unwrap().is_lossless);
 
     let mut cluster = standby_at(true);
     cluster.done(Order::Order(Start::Promote).into());
@@ -125,6 +134,15 @@ fn a_standby_starts_only_by_an_order_and_is_promoted_only_at_a_final_point() {
     cluster.done(open(&cluster));
     assert!(!cluster.image.is_restore_held() && !cluster.image.is_restoring());
     assert!(cluster.image.restore.taken_over.unwrap().is_lossless);
+}
+
+#[test]
+fn the_standby_of_a_held_primary_starts_held() {
+    let mut cluster = standby_at(true);
+    cluster.done(Order::Order(Start::Promote).into());
+    stage_sealed_of(&mut cluster, Phase::Held);
+    cluster.done(open(&cluster));
+    assert!(cluster.image.is_restore_held() && !cluster.image.is_restoring());
 }
 
 #[test]
