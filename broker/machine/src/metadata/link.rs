@@ -48,6 +48,19 @@ pub struct Links {
     /// Set while the links hold the schema registry.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub import: Option<Import>,
+    /// By the topic's name. A mark outlasts the deletion of its topic.
+    #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
+    pub rereads: OrdMap<Arc<str>, Arc<Reread>>,
+}
+
+/// Groups that lose their offsets when a resync discards a mirror. The controller gives them the start of the next one.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Reread {
+    pub link: Arc<str>,
+    pub discarded: TopicId,
+    /// The source's first offset in each partition.
+    pub starts: Vec<i64>,
+    pub groups: Vec<String>,
 }
 
 /// Credentials, encrypted with a key that only the brokers' disks have. A backup has no such key.
@@ -226,6 +239,11 @@ pub enum Request {
     BeginImport,
     /// Gives the registry its former mode. It changes nothing without [`Links::import`].
     EndImport,
+    /// Sets an entry of [`Links::rereads`]. One without groups is removed.
+    NoteReread {
+        topic: Arc<str>,
+        reread: Arc<Reread>,
+    },
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

@@ -64,6 +64,7 @@ impl Control {
         loop {
             if let Ok(_acting) = watch.action.try_lock() {
                 self.end_abandoned_actions(name).await;
+                Box::pin(self.finish_rereads(name)).await;
             }
             let link = self.link(name);
             if link.is_none() {

@@ -1,18 +1,19 @@
 //! Restarts stopped mirrors. It is the only action that discards records.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use api::admin::{LinkFinding, LinkReport, LinkSelection};
 use machine::metadata::command::Command;
 use machine::metadata::image::ConfigResource;
-use machine::metadata::link::{Cause, Phase};
+use machine::metadata::link::{Cause, Phase, Request, Reread};
 use model::TopicId;
 
 use super::finding::{blocker, counted, listed, report, warning};
 use super::member::{self, Member, names};
 use super::offsets::{GroupCopy, Position, Stored};
 use super::topics::{Catalog, SourceTopic};
-use super::{Control, Session, survey};
+use super::{Control, Session, link_command, survey};
 use crate::client::Source;
 
 /// The groups that are in use here, by the topics in which they have offsets.
@@ -35,6 +36,19 @@ fn remedy(member: &Member, cause: Cause, catalog: &Catalog) -> Remedy {
         Cause::Deleted | Cause::Recreated if has_same_id => Remedy::Continue,
         _ => Remedy::CopyAgain,
     }
+}
+
+/// The first offset of each partition of the new mirror. `None` while `member` is still the discarded one.
+fn first_positions(reread: &Reread, member: &Member) -> Option<Vec<Position>> {
+    let starts = reread.starts.iter().copied().chain(std::iter::repeat(0));
+    let position = |(partition, start)| Position {
+        partition,
+        offset: start,
+        source_offset: start,
+        metadata: String::new(),
+        may_rewind: true,
+    };
+    (member.id != reread.discarded).then(|| member.partitions().zip(starts).map(position).collect())
 }
 
 /// The source's first offset in each partition.
@@ -179,42 +193,61 @@ impl Control {
         Ok(readers)
     }
 
-    /// Their old offsets may name other records now, and without any they could skip records. Returns the groups that got none.
-    async fn restart_groups(
-        &self,
-        name: &str,
-        starts: &[i64],
-        mut groups: BTreeSet<String>,
-    ) -> BTreeSet<String> {
-        let image = self.metadata.image();
-        let id = image.topic_names.get(name);
-        let Some(member) = id.and_then(|id| Member::of(&image, *id)) else {
-            return groups;
-        };
-        let mut positions = Vec::new();
-        for (partition, start) in member.partitions().zip(starts) {
-            positions.push(Position {
-                partition,
-                offset: *start,
-                source_offset: *start,
-                metadata: String::new(),
-                may_rewind: true,
-            });
+    async fn note_reread(&self, topic: &Arc<str>, reread: Reread) -> Result<(), String> {
+        let (topic, reread) = (topic.clone(), Arc::new(reread));
+        self.submit(link_command(Request::NoteReread { topic, reread }))
+            .await
+    }
+
+    /// Also finishes those of a former controller. A failure is tried again at the next poll.
+    pub(super) async fn finish_rereads(&self, link: &str) {
+        let mut due = Vec::new();
+        for (topic, reread) in &self.metadata.image().links.rereads {
+            if *reread.link == *link {
+                due.push((topic.clone(), Reread::clone(reread)));
+            }
         }
+        for (topic, reread) in due {
+            self.finish_reread(&topic, reread).await;
+        }
+    }
+
+    /// The groups' old offsets may name other records now, and without any they could skip records.
+    async fn finish_reread(&self, topic: &Arc<str>, mut reread: Reread) {
+        let image = self.metadata.image();
+        let Some(id) = image.topic_names.get(&**topic).copied() else {
+            return;
+        };
+        let count = reread.groups.len();
+        match Member::of(&image, id) {
+            Some(member) => match first_positions(&reread, &member) {
+                Some(positions) => self.restart_groups(&positions, &mut reread.groups).await,
+                None if member.is_promoted() => reread.groups.clear(),
+                // A deletion that got no answer may still be carried out.
+                None => {}
+            },
+            None => reread.groups.clear(),
+        }
+        if reread.groups.len() < count {
+            drop(self.note_reread(topic, reread).await);
+        }
+    }
+
+    /// Leaves the groups that got no offsets.
+    async fn restart_groups(&self, positions: &[Position], groups: &mut Vec<String>) {
         // A coordinator must know the topic, and a consumer must find the offset in it.
         self.metadata.await_others().await;
-        self.await_mirrors(&positions).await;
+        self.await_mirrors(positions).await;
         let mut copies = Vec::new();
-        for group in &groups {
+        for group in groups.as_slice() {
             copies.push(GroupCopy {
                 group: group.clone(),
-                positions: positions.clone(),
+                positions: positions.to_vec(),
                 is_restart: true,
             });
         }
         let stored = self.store_offsets(copies).await;
         groups.retain(|group| !stored.contains_key(group));
-        groups
     }
 
     /// After a failure between the two commands, the next poll creates the mirror with the cluster's defaults.
@@ -224,7 +257,7 @@ impl Control {
         member: &Member,
         of: &SourceTopic,
         starts: &[i64],
-        groups: BTreeSet<String>,
+        mut groups: BTreeSet<String>,
     ) -> Result<LinkFinding, String> {
         let (image, name) = (self.metadata.image(), &member.name);
         let configs = image.configs_of(&ConfigResource::Topic(name.clone()));
@@ -236,6 +269,17 @@ impl Control {
             ))
             .ok()
         });
+        // An earlier resync may still owe offsets to some groups.
+        if let Some(earlier) = image.links.rereads.get(name) {
+            groups.extend(earlier.groups.iter().cloned());
+        }
+        let reread = Reread {
+            link: session.name.clone(),
+            discarded: member.id,
+            starts: starts.to_vec(),
+            groups: groups.iter().cloned().collect(),
+        };
+        self.note_reread(name, reread.clone()).await?;
         self.submit(Command::DeleteTopic { id: member.id }).await?;
         tracing::warn!(link = %session.name, topic = %name, "a resync has discarded the records of a mirror");
         self.create_mirror(session, name, of, factor.unwrap_or(1), configs)
@@ -248,13 +292,13 @@ impl Control {
                 "These groups read it again from its start: {}.",
                 listed(&groups)
             ));
-            let failed = self.restart_groups(name, starts, groups).await;
-            sentences.extend((!failed.is_empty()).then(|| {
-                format!(
-                    "The offsets of {} are not stored. Set them with `millrace group seek`.",
-                    listed(&failed)
-                )
-            }));
+            Box::pin(self.finish_reread(name, reread)).await;
+            if let Some(left) = self.metadata.image().links.rereads.get(name) {
+                sentences.push(format!(
+                    "The offsets of {} are not stored yet, and the link tries again. Check them before you start their members.",
+                    listed(&left.groups)
+                ));
+            }
         }
         let message = sentences.join(" ");
         Ok(warning("Discarded", name, message))
@@ -265,6 +309,22 @@ impl Control {
 mod tests {
     use super::super::topics::tests::catalog;
     use super::*;
+
+    #[test]
+    fn a_reread_waits_for_the_new_mirror_and_covers_all_of_its_partitions() {
+        let mut member = Member::example("a", 2, Phase::Following);
+        let reread = Reread {
+            link: "l".into(),
+            discarded: member.id,
+            starts: vec![3],
+            groups: vec!["g".to_owned()],
+        };
+        assert_eq!(first_positions(&reread, &member), None);
+        member.id = TopicId(uuid::Uuid::from_u128(9));
+        let positions = first_positions(&reread, &member).unwrap();
+        let offsets: Vec<i64> = positions.iter().map(|of| of.offset).collect();
+        assert_eq!(offsets, [3, 0]);
+    }
 
     #[test]
     fn records_stay_only_where_they_are_known_to_be_the_sources() {

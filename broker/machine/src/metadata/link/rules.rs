@@ -66,6 +66,10 @@ pub(in crate::metadata) fn carry_out(
         })?,
         Request::BeginImport => import::begin(image, now_ms),
         Request::EndImport => import::end(image, now_ms),
+        Request::NoteReread { topic, reread } => match reread.groups.is_empty() {
+            true => drop(image.links.rereads.remove(&topic)),
+            false => drop(image.links.rereads.insert(topic, reread)),
+        },
     }
     Ok(Reply::Done)
 }

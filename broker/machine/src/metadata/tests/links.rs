@@ -174,6 +174,26 @@ fn a_changed_spec_keeps_the_source_also_without_mirrors() {
 }
 
 #[test]
+fn a_reread_stays_until_it_has_no_group() {
+    let mut cluster = Cluster::linked();
+    let note = |groups: Vec<String>| {
+        let reread = crate::metadata::link::Reread {
+            link: "old".into(),
+            discarded: Default::default(),
+            starts: vec![3],
+            groups,
+        };
+        let (topic, reread) = ("orders".into(), reread.into());
+        Command::Link(Request::NoteReread { topic, reread })
+    };
+    cluster.done(note(vec!["billing".to_owned()]));
+    cluster.done(delete());
+    assert_eq!(cluster.image.links.rereads.len(), 1);
+    cluster.done(note(Vec::new()));
+    assert!(cluster.image.links.rereads.is_empty());
+}
+
+#[test]
 fn the_registry_gets_its_mode_back_after_an_import() {
     use crate::metadata::registry::{self, Mode};
     for mode in [Mode::ReadWrite, Mode::ReadOnly, Mode::Import] {
