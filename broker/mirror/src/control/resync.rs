@@ -295,7 +295,7 @@ impl Control {
             Box::pin(self.finish_reread(name, reread)).await;
             if let Some(left) = self.metadata.image().links.rereads.get(name) {
                 sentences.push(format!(
-                    "The offsets of {} are not stored yet, and the link tries again. Check them before you start their members.",
+                    "The offsets of {} are not stored yet, and the link tries again. Their members wait until then, unless you pause or delete the link.",
                     listed(&left.groups)
                 ));
             }

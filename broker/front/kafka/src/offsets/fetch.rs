@@ -17,6 +17,7 @@ use kafka_wire::{ErrorCode, Str, Versions};
 use machine::access::acl::{Operation, ResourceType};
 use machine::metadata::contract;
 use machine::metadata::image::{Image, Topic};
+use machine::metadata::link::Reread;
 use model::TopicId;
 use uuid::Uuid;
 
@@ -100,7 +101,10 @@ async fn fetch(
 ) -> OffsetFetchResponseGroup {
     let (image, version) = (call.front.metadata.image(), call.version);
     let group_id = request.group_id.clone();
-    let started = commit_start(call, &image, &request).await;
+    let started = match awaits_reread(&image, version, &request) {
+        true => Err(Unavailable::Loading),
+        false => commit_start(call, &image, &request).await,
+    };
     let look = move |state: &State| {
         let group = &shared(&request.group_id);
         let checked =
@@ -132,6 +136,33 @@ async fn fetch(
         topics,
         error_code: code.code(),
     }
+}
+
+/// Whether a resync still owes the group its offsets in an asked topic. Without them the client could skip records.
+fn awaits_reread(image: &Image, version: i16, request: &OffsetFetchRequestGroup) -> bool {
+    let links = &image.links;
+    if links.rereads.is_empty() {
+        return false;
+    }
+    request.topics.iter().flatten().any(|asked| {
+        let found = topic(image, version, &asked.name, asked.topic_id).ok();
+        let name: &str = match &found {
+            Some(found) => &found.name,
+            None => &asked.name,
+        };
+        links.rereads.get(name).is_some_and(|reread| {
+            let is_paused = links.by_name.get(&*reread.link).map(|of| of.is_paused);
+            let id = image.topic_names.get(name).copied();
+            holds(reread, &request.group_id, id, is_paused)
+        })
+    })
+}
+
+/// `id` is absent between the two mirrors, and `is_paused` after the deletion of the link.
+fn holds(reread: &Reread, group: &str, id: Option<TopicId>, is_paused: Option<bool>) -> bool {
+    is_paused == Some(false)
+        && id != Some(reread.discarded)
+        && reread.groups.iter().any(|marked| marked == group)
 }
 
 /// A commit gives receipts to all earlier records of an inbox, so every group starts at its first record.
@@ -311,5 +342,27 @@ fn failed(topic: &OffsetFetchRequestTopics, error_code: i16) -> OffsetFetchRespo
     OffsetFetchResponseTopic {
         name: topic.name.clone(),
         partitions: topic.partition_indexes.iter().map(partition).collect(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_marked_group_waits_from_the_deletion_on_while_its_link_runs() {
+        let (old, new) = (TopicId(Uuid::from_u128(1)), TopicId(Uuid::from_u128(2)));
+        let reread = Reread {
+            link: "l".into(),
+            discarded: old,
+            starts: vec![3],
+            groups: vec!["g".to_owned()],
+        };
+        assert!(holds(&reread, "g", Some(new), Some(false)));
+        assert!(holds(&reread, "g", None, Some(false)));
+        assert!(!holds(&reread, "g", Some(old), Some(false)));
+        assert!(!holds(&reread, "other", Some(new), Some(false)));
+        assert!(!holds(&reread, "g", Some(new), Some(true)));
+        assert!(!holds(&reread, "g", Some(new), None));
     }
 }
