@@ -1,6 +1,7 @@
 //! Makes a former primary the standby of the cluster that has taken over from it.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::time::Duration;
 
 use archive::Store;
@@ -8,13 +9,15 @@ use machine::metadata::image::Image;
 use machine::metadata::restore::handover::{self, Phase};
 use machine::metadata::restore::places;
 use machine::metadata::restore::standby::{Following, Primary, Request};
+use model::archive::ManifestRef;
 use tokio::time::{Instant, sleep};
 use uuid::Uuid;
 
 use super::super::director::submit;
 use super::super::participants::disagreement;
+use super::super::tiered::Tiered;
 use super::super::trouble::Trouble;
-use super::super::{Restores, Settings, report};
+use super::super::{Restores, Settings, contents, report};
 use super::lookout;
 use crate::Backups;
 
@@ -94,6 +97,33 @@ fn descends(other: &Image, (own, cluster_id): (&Image, &str), is_named: bool) ->
         && (is_named || other.restore.taken_over.is_some())
 }
 
+/// A standby reads only the store of its primary, so it cannot follow a point that names slabs of another timeline.
+fn check_within(
+    mut manifests: impl Iterator<Item = ManifestRef>,
+    timeline: Uuid,
+) -> Result<(), Trouble> {
+    match manifests.all(|of| of.is_within(timeline)) {
+        true => Ok(()),
+        false => Err(Trouble::Passing(
+            "the new primary still copies tiered records from this cluster's timeline, so this cluster keeps its data until that one is self-contained; see `millrace backup status` there".to_owned(),
+        )),
+    }
+}
+
+async fn check_self_contained(store: &Store, id: Uuid) -> Result<(), Trouble> {
+    let timeline = store.timeline(id);
+    let Some(newest) = timeline.overview().await?.and_then(|of| of.window.newest) else {
+        return Err(Trouble::Passing(
+            "the new primary has no restorable point; see `millrace backup status` there"
+                .to_owned(),
+        ));
+    };
+    let catalog = Arc::new(timeline.catalog(newest.number).await?);
+    let image = contents::image(store, &catalog).await?;
+    let tiered = Tiered::of(&image, &catalog);
+    check_within(tiered.all().map(|of| of.manifest), id)
+}
+
 impl Failback<'_> {
     async fn step(&mut self) -> Result<(), Trouble> {
         let (restores, settings) = (self.restores, self.settings);
@@ -120,6 +150,11 @@ impl Failback<'_> {
         let discards = settings.discards && gives_up;
         if !is_final && !discards {
             return self.hand_over(phase, gives_up).await;
+        }
+        if !settings.discards {
+            // The new primary may begin another timeline, so the next step looks for it again.
+            self.found = None;
+            Box::pin(check_self_contained(&self.store, primary.timeline)).await?;
         }
         let following = Box::new(Following {
             primary,
@@ -194,8 +229,6 @@ impl Failback<'_> {
 
 #[cfg(test)]
 mod tests {
-    use std::sync::Arc;
-
     use machine::metadata::restore::Source;
     use machine::metadata::restore::cluster::{self, Attempt};
     use machine::metadata::restore::standby::{Order, Start, TakeOver};
@@ -229,6 +262,19 @@ mod tests {
             is_lossless: true,
         });
         image
+    }
+
+    #[test]
+    fn a_failback_waits_while_the_new_primary_names_slabs_of_another_timeline() {
+        let (own, other) = (Uuid::from_u128(1), Uuid::from_u128(2));
+        let head = super::super::super::tiered::tests::head(5, &[]);
+        let mut manifest = head.manifest.unwrap();
+        for (timeline, inherited, goes_on) in [(own, 0, true), (own, 1, false), (other, 0, false)] {
+            (manifest.object.timeline, manifest.inherited) = (timeline, inherited);
+            let checked = check_within(std::iter::once(manifest), own);
+            assert_eq!(checked.is_ok(), goes_on, "{timeline} {inherited}");
+        }
+        assert!(check_within(std::iter::empty(), own).is_ok());
     }
 
     #[test]
