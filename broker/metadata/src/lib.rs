@@ -458,7 +458,7 @@ impl Handle {
         &self.0.barrier
     }
 
-    /// The door that all clients of this broker pass.
+    /// Admits and counts this broker's clients. A handover closes it.
     pub fn door(&self) -> &Door {
         &self.0.door
     }

@@ -391,7 +391,7 @@ impl Local {
         self.holding.settle(self.settled());
         let mut left = GO_BYTES_MAX;
         for _ in 0..BATCHES_MAX {
-            // The source of a mirror hands the records over, and the link copies that.
+            // A mirror hands no record over itself. Its source does, and the link copies the result.
             if !self.machine.is_leading() || self.fault.is_some() || self.machine.is_mirror() {
                 self.holding.ahead = Ahead::default();
                 return effects;

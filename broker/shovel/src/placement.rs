@@ -6,7 +6,7 @@ use model::BrokerId;
 use sha2::{Digest as _, Sha256};
 
 /// The reason why the whole cluster runs no transfer. It would take messages away from the cluster that it was copied from.
-pub fn hindrance(image: &Image) -> Option<&'static str> {
+pub fn disabled_reason(image: &Image) -> Option<&'static str> {
     if image.is_restore_held() || image.is_restoring() {
         return Some("the cluster's restore is held; run `millrace restore finish`");
     }
@@ -18,7 +18,7 @@ pub fn hindrance(image: &Image) -> Option<&'static str> {
 
 /// The brokers that may run transfers.
 pub fn runners(image: &Image) -> Vec<BrokerId> {
-    if hindrance(image).is_some() {
+    if disabled_reason(image).is_some() {
         return Vec::new();
     }
     let brokers = image.brokers.values();

@@ -158,7 +158,7 @@ impl Shovels {
 }
 
 fn unreported(image: &Image) -> Progress {
-    let state = match placement::hindrance(image) {
+    let state = match placement::disabled_reason(image) {
         Some(why) => State::Paused(why.to_owned()),
         None => State::Starting,
     };

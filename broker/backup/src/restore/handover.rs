@@ -78,9 +78,10 @@ impl Restores {
         let metadata = &self.0.metadata;
         let request = match phase {
             Phase::Closing => {
-                self.await_rest(roster).await;
+                self.await_drained(roster).await;
                 self.0.reporter.edit(|report| report.rests = Some(since));
-                while restless(&metadata.image(), &report::gather(&self.0.mesh).await).is_some() {
+                while busy_broker(&metadata.image(), &report::gather(&self.0.mesh).await).is_some()
+                {
                     sleep(POLL_INTERVAL).await;
                 }
                 Request::Close { since }
@@ -100,7 +101,7 @@ impl Restores {
     }
 
     /// A point has only committed records, and a leader acknowledges with `acks=1` before the commit.
-    async fn await_rest(&self, roster: &Roster) {
+    async fn await_drained(&self, roster: &Roster) {
         while !self.0.metadata.door().is_deserted() {
             sleep(POLL_INTERVAL).await;
         }
@@ -153,7 +154,7 @@ impl Restores {
         let mut images = self.0.metadata.watch();
         let has_ended = |of: &Arc<Image>| has_ended(of.restore.handover.map(|of| of.phase));
         let ended = async { drop(images.wait_for(has_ended).await) };
-        // The answer says what the handover waits for.
+        // After a timeout, the answer names the step that the handover waits for.
         let _late = timeout(ANSWER_TIMEOUT, ended).await;
         Ok(self.handover().await)
     }
@@ -163,8 +164,8 @@ impl Restores {
         let mut shown = shown(image.restore.handover.map(|handover| handover.phase));
         match (image.restore.handover.map(|of| of.phase), backups) {
             (Some(Phase::Closing), _) => {
-                let restless = restless(&image, &report::gather(&self.0.mesh).await);
-                shown.problem = restless.map(|id| format!(
+                let busy_broker = busy_broker(&image, &report::gather(&self.0.mesh).await);
+                shown.problem = busy_broker.map(|id| format!(
                     "broker {id} does not answer, still has clients, or has records that too few replicas have; see `millrace cluster status`"
                 ));
             }
@@ -180,15 +181,15 @@ impl Restores {
 }
 
 /// A broker that may still serve a client. A fenced one that does not answer leads nothing.
-fn restless(image: &Image, reports: &Reports) -> Option<BrokerId> {
+fn busy_broker(image: &Image, reports: &Reports) -> Option<BrokerId> {
     let since = image.restore.handover.map(|handover| handover.since);
     let mut brokers = image.brokers.values();
-    let restless = brokers.find(|of| {
+    let busy_broker = brokers.find(|of| {
         reports
             .get(&of.id)
             .map_or(!of.fenced, |of| of.rests != since)
     });
-    restless.map(|broker| broker.id)
+    busy_broker.map(|broker| broker.id)
 }
 
 fn shown(phase: Option<Phase>) -> admin::Handover {

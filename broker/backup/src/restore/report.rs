@@ -42,7 +42,7 @@ pub(super) struct Report {
     /// By the id of an attempt, of a step, of a new topic, or of a filling.
     pub(super) work: BTreeMap<Uuid, Progress>,
     /// Set once the broker of a standby has read its disk.
-    pub(super) footing: Option<Footing>,
+    pub(super) held_steps: Option<HeldSteps>,
     /// The last failure of that broker, until it has made a step.
     pub(super) fault: Option<String>,
     /// The keys, if they have `millrace.restore.follow`. They are also reported while the broker serves.
@@ -55,7 +55,7 @@ pub(super) struct Report {
 
 /// The steps of a standby that one broker has on its disk.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Footing {
+pub(super) struct HeldSteps {
     pub(super) held: Option<Uuid>,
     /// It lies beside the held one.
     pub(super) fetched: Option<Uuid>,
@@ -68,7 +68,7 @@ pub(super) struct Footing {
     pub(super) lacks_logs: bool,
 }
 
-impl Footing {
+impl HeldSteps {
     pub(super) fn has(&self, step: &Step) -> bool {
         [self.held, self.fetched].contains(&Some(step.id))
     }

@@ -78,7 +78,7 @@ impl Restores {
         if is_late && both.is_some_and(|(before, now)| is_catching_up(&before, &now, asked_ms)) {
             return Err(Refused::Unavailable(CATCHING_UP.to_owned()));
         }
-        // The rule of the order names the missing step.
+        // After a timeout, the metadata refuses the order, and its error names the missing step.
         self.order_start(Start::Promote).await
     }
 

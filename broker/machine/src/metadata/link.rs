@@ -197,7 +197,7 @@ pub enum Request {
         link: u64,
         source_id: Arc<str>,
     },
-    /// Has a RabbitMQ link follow another cluster. Refused for a Kafka link, whose mirrors have pins of their own.
+    /// Pins a RabbitMQ link to another cluster. Refused for a Kafka link, whose mirrors have pins of their own.
     RepinSource {
         link: u64,
         source_id: Arc<str>,

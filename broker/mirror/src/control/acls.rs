@@ -35,7 +35,7 @@ pub(super) async fn wanted(
         permission_type: ANY,
         ..Default::default()
     };
-    let answer = survey::timely(source.call_any(&request)).await;
+    let answer = survey::with_timeout(source.call_any(&request)).await;
     let answer =
         answer.and_then(|of| survey::accepted(ApiKey::DescribeAcls, of.error_code).map(|()| of));
     let response = answer.map_err(|error| match survey::is_denied(&error) {

@@ -160,7 +160,7 @@ impl Control {
                         self.arrivals.clear(session.id, group);
                     }
                 }
-                Err(error) if is_passing(&error) => return waits(&error.to_string()),
+                Err(error) if is_transient(&error) => return waits(&error.to_string()),
                 Err(error) if is_join => {
                     let message = format!(
                         "The group '{group}' got its first member here without a last copy of its offsets: {error}. It repeats the records since the last copy. Without a copied offset it starts by auto.offset.reset, which can skip records."
@@ -258,7 +258,7 @@ fn lacking(ends: &Ends, positions: &[Position]) -> Lacking {
 }
 
 /// The source answers, and will have the group's offsets in a moment.
-fn is_passing(error: &Error) -> bool {
+fn is_transient(error: &Error) -> bool {
     use ErrorCode::{
         CoordinatorLoadInProgress, CoordinatorNotAvailable, NotCoordinator, UnstableOffsetCommit,
     };

@@ -76,7 +76,7 @@ async fn versions(source: &Source) -> Result<api_versions::Response, Error> {
         client_software_version: Str::from_static(env!("CARGO_PKG_VERSION")),
         ..Default::default()
     };
-    survey::timely(source.call_any(&request)).await
+    survey::with_timeout(source.call_any(&request)).await
 }
 
 /// The topics that would be mirrors, and the findings about the others.
@@ -137,7 +137,7 @@ async fn missing_rights(source: &Source, spec: &KafkaSource, names: &[String]) -
         include_topic_authorized_operations: true,
         ..Default::default()
     };
-    let topics = match survey::timely(source.call_any(&request)).await {
+    let topics = match survey::with_timeout(source.call_any(&request)).await {
         Ok(response) => response.topics,
         Err(error) => {
             return vec![warning(

@@ -7,7 +7,7 @@ use futures::future::join_all;
 use kafka_wire::messages::{consumer_group_describe, describe_groups, list_groups, offset_fetch};
 use kafka_wire::{ApiKey, ErrorCode, Str};
 
-use super::survey::{accepted, timely};
+use super::survey::{accepted, with_timeout};
 use crate::client::{Error, Source};
 
 const GROUPS_PER_DESCRIPTION: usize = 100;
@@ -55,7 +55,7 @@ pub(super) async fn list(source: &Source, brokers: &[i32]) -> (Vec<SourceGroup>,
 }
 
 async fn list_at(source: &Source, coordinator: i32) -> Result<Vec<SourceGroup>, Error> {
-    let response = timely(source.call(coordinator, &list_groups::Request::default())).await?;
+    let response = with_timeout(source.call(coordinator, &list_groups::Request::default())).await?;
     accepted(ApiKey::ListGroups, response.error_code)?;
     let groups = response.groups.iter().map(|group| SourceGroup {
         id: group.group_id.to_string(),
@@ -87,10 +87,10 @@ pub(super) async fn commits(
         require_stable: is_stable,
         ..Default::default()
     };
-    let mut answer = timely(source.call(coordinator, &request)).await;
+    let mut answer = with_timeout(source.call(coordinator, &request)).await;
     if matches!(answer, Err(Error::Encode { .. })) {
         request.require_stable = false;
-        answer = timely(source.call(coordinator, &request)).await;
+        answer = with_timeout(source.call(coordinator, &request)).await;
     }
     let response = answer?;
     let mut commits = Commits::new();
@@ -161,7 +161,10 @@ async fn active_classic(
         ..Default::default()
     };
     let mut active = Vec::new();
-    for group in timely(source.call(coordinator, &request)).await?.groups {
+    for group in with_timeout(source.call(coordinator, &request))
+        .await?
+        .groups
+    {
         described(ApiKey::DescribeGroups, group.error_code)?;
         // The groups of Connect and of a registry only elect a leader.
         if group.protocol_type == "consumer" && !group.members.is_empty() {
@@ -183,7 +186,10 @@ async fn active_consumers(
         ..Default::default()
     };
     let mut active = Vec::new();
-    for group in timely(source.call(coordinator, &request)).await?.groups {
+    for group in with_timeout(source.call(coordinator, &request))
+        .await?
+        .groups
+    {
         described(ApiKey::ConsumerGroupDescribe, group.error_code)?;
         let mut topics = Subscription::new();
         for member in &group.members {

@@ -112,7 +112,7 @@ impl Member {
         })
     }
 
-    /// The cause of its stop.
+    /// The reason why the mirror has stopped.
     pub(super) fn problem(&self) -> Option<LinkFinding> {
         let Phase::Stopped(stop) = &self.mirror.phase else {
             return None;

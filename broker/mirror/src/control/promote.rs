@@ -102,7 +102,7 @@ impl Control {
             blocker(
                 "NotFollowing",
                 &of.name,
-                "The mirror fails over or is being resynchronized.",
+                "A fail-over or a resync of the mirror is under way.",
             )
         };
         let stopped = members.iter().filter(|member| !member.is_copying());

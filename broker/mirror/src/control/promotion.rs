@@ -19,7 +19,7 @@ use crate::client::{Error, Source};
 /// The source's ends must stand still for this long.
 const STILL_FOR: Duration = Duration::from_secs(5);
 /// The source may still be replicating a forwarded write with `acks=1`, so its ends may move for this long.
-const GRACE: Duration = Duration::from_secs(1);
+const REPLICATION_GRACE: Duration = Duration::from_secs(1);
 /// The last copy of offsets begins this long after the pause, and runs beside the wait for the source.
 const LAST_COPY_AFTER: Duration = Duration::from_secs(3);
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(4);
@@ -165,7 +165,7 @@ impl Promotion<'_> {
                 return Ok(ends);
             }
             if now != ends {
-                if began.elapsed() > GRACE {
+                if began.elapsed() > REPLICATION_GRACE {
                     return Err(readiness::stood_still(&ends, &now));
                 }
                 (ends, since) = (now, Instant::now());

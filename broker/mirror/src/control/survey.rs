@@ -23,7 +23,9 @@ const TOPIC_RESOURCE: i8 = 2;
 /// By topic, and then by partition. A topic has the error of its first partition that did not answer.
 pub(super) type Spans = BTreeMap<String, Result<Vec<Span>, Error>>;
 
-pub(super) async fn timely<T>(call: impl Future<Output = Result<T, Error>>) -> Result<T, Error> {
+pub(super) async fn with_timeout<T>(
+    call: impl Future<Output = Result<T, Error>>,
+) -> Result<T, Error> {
     let late = || format!("the source has not answered within {ANSWER_TIMEOUT:?}");
     let answer = timeout(ANSWER_TIMEOUT, call).await;
     answer.unwrap_or_else(|_| Err(Error::Connect(late())))
@@ -71,7 +73,7 @@ pub(super) fn is_lasting(error: &Error) -> bool {
 }
 
 pub(super) async fn catalog(source: &Source) -> Result<Catalog, Error> {
-    let response = timely(source.metadata(None)).await?;
+    let response = with_timeout(source.metadata(None)).await?;
     let topics = response.topics.into_iter().filter_map(|mut topic| {
         if topic.error_code == ErrorCode::UnknownTopicOrPartition.code() {
             return None;
@@ -97,7 +99,7 @@ pub(super) async fn catalog(source: &Source) -> Result<Catalog, Error> {
 
 /// Those of `names` that the source says it does not have. A topic that the link may not describe is not among them.
 pub(super) async fn absent(source: &Source, names: &[String]) -> Result<BTreeSet<String>, Error> {
-    let response = timely(source.metadata(Some(names))).await?;
+    let response = with_timeout(source.metadata(Some(names))).await?;
     let unknown = ErrorCode::UnknownTopicOrPartition.code();
     let absent = response
         .topics
@@ -193,7 +195,7 @@ async fn list(
     leader: i32,
     request: list_offsets::Request,
 ) -> Result<Listed, Error> {
-    let response = timely(source.call(leader, &request)).await?;
+    let response = with_timeout(source.call(leader, &request)).await?;
     let topics = response.topics.into_iter().map(|topic| {
         let offsets = topic.partitions.iter().map(|of| {
             let code = match of.error_code {
@@ -227,7 +229,7 @@ pub(super) async fn configs(
             resources: names.iter().map(resource).collect(),
             ..Default::default()
         };
-        match timely(source.call_any(&request)).await {
+        match with_timeout(source.call_any(&request)).await {
             Ok(response) => found.extend(response.results.into_iter().map(described)),
             Err(error) => {
                 failure = Some(error);

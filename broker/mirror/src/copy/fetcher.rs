@@ -29,8 +29,8 @@ use super::session::Session;
 use crate::client::{Error, Source};
 
 /// The source holds a fetch for this long. A new partition waits for its end.
-const WAIT: Duration = Duration::from_millis(500);
-/// The same while a partition waits for its followers. It is also the least time between fetches, unless a backlog is being copied.
+const FETCH_WAIT: Duration = Duration::from_millis(500);
+/// The wait of a fetch while a partition waits for its followers. It is also the least time between fetches, unless a backlog is being copied.
 const SHORT_WAIT: Duration = Duration::from_millis(10);
 const SWEEP_INTERVAL: Duration = Duration::from_secs(1);
 /// A partition is not fetched while its in-sync replicas lack this many bytes or runs.
@@ -152,7 +152,7 @@ impl Fetcher {
         };
         for (assignment, outcome) in arrived.into_iter().zip(outcomes) {
             match outcome {
-                // Its successor may be here already.
+                // A newer assignment of the partition may be here already.
                 _ if assignment.is_cancelled() => {}
                 Ok(joined) => self.track(assignment, joined),
                 Err(trouble) => self.send_back(assignment, trouble),
@@ -180,7 +180,7 @@ impl Fetcher {
     /// Returns whether the answer shows the present state of the session's partitions.
     async fn fetch(&mut self, peer: &mut Peer) -> Result<bool, Error> {
         if self.session.len() == 0 {
-            if let Ok(Some(commit)) = timeout(WAIT, self.commits.next()).await {
+            if let Ok(Some(commit)) = timeout(FETCH_WAIT, self.commits.next()).await {
                 self.committed(commit);
             }
             return Ok(false);
@@ -189,7 +189,7 @@ impl Fetcher {
         let wait = if self.session.len() < self.tracks.len() {
             SHORT_WAIT
         } else {
-            WAIT
+            FETCH_WAIT
         };
         let request = self
             .session

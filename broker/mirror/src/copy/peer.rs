@@ -41,7 +41,7 @@ pub(super) struct Place {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Product {
     Kafka,
-    /// A release before links shows a link what it shows consumers.
+    /// A Millrace release without links hides delayed records from a link, as it does from consumers.
     OlderMillrace,
     Millrace,
 }

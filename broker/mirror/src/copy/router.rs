@@ -92,7 +92,7 @@ impl Routing {
                 if !is_answered {
                     return assignment.fail(halt.into());
                 }
-                // The image cancels it next, unless the mirror is resumed before. Then the source is checked anew.
+                // The next image cancels the assignment. If the mirror is resumed first, the source is checked again.
                 assignment.fail(Trouble::passing("the mirror has stopped"));
             }
         }

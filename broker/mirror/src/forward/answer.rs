@@ -83,7 +83,7 @@ pub(super) fn of_source(response: &PartitionProduceResponse) -> MirrorAnswer {
             "the link's user may not write to the topic at the source; grant it Write on the topic there",
         ),
         ErrorCode::NotEnoughReplicas | ErrorCode::UnknownTopicOrPartition => again(told()),
-        // A leader that has lost its place may have written the batch before.
+        // A former leader may have written the batch before it lost its leadership.
         _ if code.is_retriable() && code != ErrorCode::CorruptMessage => unknown(told()),
         _ => MirrorAnswer {
             log_start_offset: response.log_start_offset,

@@ -16,7 +16,7 @@ use super::{Forwarder, answer, pipe};
 use crate::client::{Source, code_name};
 
 /// The router and its connections end after this time without a batch.
-const IDLE: Duration = Duration::from_secs(30);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 /// The pause after the source's metadata could not be read, so that retries cause no storm of logins.
 const BACKOFF: Duration = Duration::from_millis(250);
 const ROUND_JOBS_MAX: usize = 4_096;
@@ -36,7 +36,7 @@ async fn run(forwarder: Forwarder, link: Arc<str>, mut jobs: mpsc::UnboundedRece
     loop {
         let mut round = Vec::new();
         if !matches!(
-            timeout(IDLE, jobs.recv_many(&mut round, ROUND_JOBS_MAX)).await,
+            timeout(IDLE_TIMEOUT, jobs.recv_many(&mut round, ROUND_JOBS_MAX)).await,
             Ok(1..)
         ) {
             // Jobs are queued under this lock.

@@ -21,7 +21,7 @@ pub(super) struct Target {
     pub(super) mirror: Arc<Mirror>,
 }
 
-/// The fate of a batch that is not forwarded.
+/// The outcome for a batch that is not forwarded.
 #[derive(Debug)]
 pub(super) enum Verdict {
     /// The topic is promoted.
@@ -123,7 +123,7 @@ fn check_phase(mirror: &Mirror, forwards: Option<bool>) -> Result<(), Verdict> {
             "the topic is a read-only mirror of the link {link}; write to the source, promote the topic, or set the link's writes to Forward"
         )),
         (Phase::Resyncing { .. }, Some(true)) => {
-            hold("the topic is a mirror that is being resynchronised; try again")
+            hold("the topic is a mirror that is being resynchronized; try again")
         }
         (Phase::Following, Some(true)) => return Ok(()),
     })

@@ -18,7 +18,7 @@ const WELL_FORMED: Rules = Rules {
     keys_required: false,
     timestamps: Timestamps::LogAppend,
     allow_control: false,
-    // Only this rule has the walk look for AMQP envelopes.
+    // Without this rule, the check of the records does not look for AMQP envelopes.
     delivery: Some(Delivery {
         now_ms: 0,
         ahead_max_ms: i64::MAX,

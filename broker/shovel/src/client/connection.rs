@@ -143,7 +143,7 @@ impl Connection {
         Ok(channel)
     }
 
-    /// Numbers go round, so that a closed channel's is used again as late as possible.
+    /// Channel numbers are assigned round-robin, so that a closed channel's number is reused as late as possible.
     fn occupy(&self, slot: Slot) -> Result<u16, Error> {
         let (mut state, max) = (self.shared.state.lock(), self.shared.channel_max);
         if let Some(failure) = &state.failure {

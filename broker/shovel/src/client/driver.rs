@@ -21,7 +21,7 @@ const READ_BYTES: usize = 64 << 10;
 /// RabbitMQ does not split a header frame, so one may exceed the negotiated size.
 const PAYLOAD_BYTES_MAX: usize = 1 << 20;
 
-/// Halves of the heartbeat interval without a byte, after which the server counts as gone.
+/// The server counts as gone after this many ticks without a byte. A tick is half the heartbeat interval.
 const SILENT_TICKS_MAX: u32 = 4;
 
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
@@ -95,7 +95,7 @@ impl Driver {
         }
     }
 
-    /// A server that is not listened to cannot show that it lives.
+    /// Missed heartbeats count only while the socket is being read.
     fn beat(&mut self, is_listening: bool) -> Result<(), Error> {
         self.silent_ticks += u32::from(is_listening);
         if self.silent_ticks > SILENT_TICKS_MAX {

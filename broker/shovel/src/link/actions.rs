@@ -197,7 +197,7 @@ fn left_at_source(observed: &Observed, vhosts: &Vhosts) -> Vec<LinkFinding> {
             _ => queue.remaining(),
         };
         let left = counted(left.filter(|left| *left > 0)?, "message");
-        let message = format!("it had {left} at the last look that were not here");
+        let message = format!("the source's queue still had {left} at the last poll");
         Some(warning("LeftAtSource", &subject(name), message))
     });
     queues.collect()

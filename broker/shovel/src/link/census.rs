@@ -100,7 +100,7 @@ pub(super) fn has_consumers(name: &QueueName, count: u64) -> LinkFinding {
 }
 
 impl Links {
-    /// Counts while the pumps run. Their consumers come and go, so a stranger must show in each of three counts.
+    /// Counts while the pumps run. Their consumers come and go, so another client's consumer must show in each of three counts.
     pub(super) async fn count_beside_pumps(
         &self,
         (link, watch): (u64, &Watch),

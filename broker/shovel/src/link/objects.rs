@@ -228,7 +228,7 @@ pub(super) fn select(mut objects: Objects, vhosts: &Vhosts, is_guest_here: bool)
             "users" => return key.name() != GUEST,
             "permissions" | "topic_permissions" => key.name() != GUEST || is_guest_here,
             "exchanges" => !key.name().is_empty() && !key.name().starts_with("amq."),
-            // Nothing would ever delete it here.
+            // An auto-delete queue would never be deleted here.
             "queues" => object.whole.get("auto_delete") != Some(&Value::Bool(true)),
             _ => true,
         };

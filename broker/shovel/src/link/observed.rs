@@ -87,7 +87,7 @@ impl Observed {
         }
     }
 
-    /// Follows the reports that were asked for after the look. So each mark is on the safe side.
+    /// Call it after taking reports that were requested after the look. A mark then never understates the lag.
     pub(super) fn end_look(&mut self, at_ms: i64) {
         self.at_ms = Some(at_ms);
         self.queues.values_mut().for_each(|of| of.mark(at_ms));
@@ -199,6 +199,7 @@ impl Tracked {
             State::Refused(why) => ("Refused", format!("{why}; the messages stay at the source")),
             State::Failed(why) if stream::is_halt(why) => (STUCK, why.clone()),
             State::Failed(why) | State::Paused(why) => (NOT_MOVING, why.clone()),
+            // The pump's reason ends with "then restart".
             State::Stuck(why) => (
                 STUCK,
                 format!("{why} the queue with `millrace link resync`"),

@@ -19,14 +19,14 @@ use super::look::deleted;
 use super::source::Source;
 use super::verdict::{backlog, lasting, left_behind, not_caught_up, verdict};
 
-const POLL: Duration = Duration::from_millis(250);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// A drain is given up when the backlog has not shrunk for this long.
-const STALL: Duration = Duration::from_secs(15);
+const STALL_TIMEOUT: Duration = Duration::from_secs(15);
 /// A pump returns what it cannot settle in time, so a drain may need a repetition.
 const DRAINS_MAX: usize = 3;
 const STOP_TIMEOUT: Duration = Duration::from_secs(15);
 /// RabbitMQ's statistics lag by up to 5 seconds by default.
-const QUIET: Duration = Duration::from_secs(6);
+const QUIET_PERIOD: Duration = Duration::from_secs(6);
 /// Further time for the statistics to lose the link's own deliveries.
 const STATISTICS_TIMEOUT: Duration = Duration::from_secs(6);
 
@@ -115,7 +115,7 @@ impl Promotion<'_> {
                 break;
             }
         }
-        sleep(QUIET).await;
+        sleep(QUIET_PERIOD).await;
         let warnings = self.confirm(&source).await?;
         self.check_phase()?;
         let promoted = Phase::Promoted {
@@ -165,7 +165,7 @@ impl Promotion<'_> {
                 return Ok(());
             } else if left < least {
                 (least, since) = (left, Instant::now());
-            } else if since.elapsed() > STALL {
+            } else if since.elapsed() > STALL_TIMEOUT {
                 let mut findings = self.watch.observed.lock().findings(self.vhosts);
                 findings.extend(
                     backlog
@@ -175,11 +175,11 @@ impl Promotion<'_> {
                 return Err(findings);
             }
             open.retain(|name| backlog.binary_search_by(|(own, _)| own.cmp(name)).is_ok());
-            sleep(POLL).await;
+            sleep(POLL_INTERVAL).await;
         }
     }
 
-    /// Stops the pumps, so that every consumer and every message at the source is a stranger's.
+    /// Stops the pumps, so that every consumer and every message at the source belongs to another client.
     async fn hold(&self) -> Step {
         self.watch.observed.lock().held = self.vhosts.clone();
         let began = Instant::now();
@@ -194,7 +194,7 @@ impl Promotion<'_> {
             {
                 return Ok(());
             }
-            sleep(POLL).await;
+            sleep(POLL_INTERVAL).await;
         }
         Err(one(blocker(
             "NotSettled",
@@ -222,7 +222,7 @@ impl Promotion<'_> {
                 findings.extend(doubts);
                 return passed(findings);
             }
-            sleep(4 * POLL).await;
+            sleep(4 * POLL_INTERVAL).await;
         }
     }
 

@@ -83,7 +83,7 @@ fn status(of: &Linked, observed: &Observed, vhosts: &Vhosts) -> LinkStatus {
         .iter()
         .map(|of| of.remaining)
         .fold(0, u64::saturating_add);
-    let mut findings = strays(of, observed);
+    let mut findings = late_messages(of, observed);
     if state != LinkState::Promoted {
         let followed = vhosts.iter().filter(|vhost| of.follows(vhost)).cloned();
         findings.extend(observed.findings(&followed.collect()));
@@ -183,8 +183,8 @@ fn standstill(queues: &[&Tracked]) -> Option<(LinkState, LinkFinding)> {
 }
 
 /// Messages in promoted virtual hosts. A stream keeps its messages, so it tells nothing.
-fn strays(of: &Linked, observed: &Observed) -> Vec<LinkFinding> {
-    let strays = observed.queues.iter().filter_map(|(name, queue)| {
+fn late_messages(of: &Linked, observed: &Observed) -> Vec<LinkFinding> {
+    let late_messages = observed.queues.iter().filter_map(|(name, queue)| {
         let Phase::Promoted { has_failed_over, .. } = of.link.vhosts.get(&name.0)? else {
             return None;
         };
@@ -196,5 +196,5 @@ fn strays(of: &Linked, observed: &Observed) -> Vec<LinkFinding> {
         );
         Some(warning(reason, &subject(name), message))
     });
-    strays.collect()
+    late_messages.collect()
 }

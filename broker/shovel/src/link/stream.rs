@@ -37,7 +37,7 @@ pub(super) const EMPTY_AFTER: Duration = Duration::from_secs(1);
 /// As [`EMPTY_AFTER`], for a stream that is known to have had messages.
 pub(super) const OVERDUE_AFTER: Duration = Duration::from_secs(10);
 /// The last chunk counts as read after this time without a message.
-const SILENCE: Duration = Duration::from_millis(250);
+const CHUNK_IDLE_TIMEOUT: Duration = Duration::from_millis(250);
 /// A busy stream never falls silent.
 const READ_MAX: Duration = Duration::from_secs(2);
 
@@ -302,7 +302,7 @@ async fn read(
         if edge != Edge::Last || *limit.get_or_insert(now + READ_MAX) < now {
             break;
         }
-        deadline = now + SILENCE;
+        deadline = now + CHUNK_IDLE_TIMEOUT;
     }
     Ok(found)
 }

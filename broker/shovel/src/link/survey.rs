@@ -68,7 +68,7 @@ impl Listed {
         self.kind == "stream"
     }
 
-    /// The time that its figures are of at the earliest, if they were asked for at `at_ms`.
+    /// The earliest time at which the source can have counted figures that were requested at `at_ms`.
     pub(super) fn counted_at_ms(&self, at_ms: i64) -> i64 {
         match &*self.kind {
             "quorum" => at_ms - QUORUM_TICK_MS,

@@ -44,7 +44,7 @@ pub(super) struct Worker(Mutex<Work>);
 struct Work {
     orders: Orders,
     origin: Option<Origin>,
-    /// Counts the origins.
+    /// Raised for each new `origin`.
     generation: u64,
     /// The reason why there is no origin.
     failure: Option<String>,

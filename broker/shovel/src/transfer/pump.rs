@@ -252,7 +252,9 @@ impl Pump {
 /// A full queue refuses and accepts by turns, so refusals are logged where they begin.
 fn log(name: &str, state: &State) {
     match state {
-        State::Failed(why) | State::Stuck(why) => tracing::warn!(name, why, "messages do not move"),
+        State::Failed(why) | State::Stuck(why) => {
+            tracing::warn!(name, why, "a transfer cannot move messages")
+        }
         _ => tracing::debug!(name, ?state, "a transfer has changed its state"),
     }
 }

@@ -5,7 +5,7 @@ use machine::metadata::restore::standby::{Request, Standby, Start, Step};
 use model::BrokerId;
 use uuid::Uuid;
 
-use super::super::report::{Footing, Reports};
+use super::super::report::{HeldSteps, Reports};
 
 #[cfg(test)]
 mod tests;
@@ -13,9 +13,9 @@ mod tests;
 /// An absent broker becomes a member again when its point is at most this much older than the applied one.
 const REJOIN_MS: i64 = 30_000;
 
-/// What the controller knows of the store.
+/// The controller's view of the object store.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Sight {
+pub(super) enum StoreView {
     /// It has not been read yet, or not since the order.
     Awaited,
     Away,
@@ -27,17 +27,17 @@ pub(super) struct Course<'a> {
     pub(super) reports: &'a Reports,
     /// The brokers that have not answered for too long.
     pub(super) lost: &'a [BrokerId],
-    pub(super) sight: &'a Sight,
+    pub(super) store_view: &'a StoreView,
     /// The fetch of the next step has had a problem for a while.
     pub(super) is_stuck: bool,
     /// The id for a new step.
     pub(super) fresh: Uuid,
 }
 
-/// `None` unless the broker answers, has the standby's keys, and has read its disk.
-pub(super) fn footing(standby: &Standby, reports: &Reports, id: BrokerId) -> Option<Footing> {
+/// `None` unless the broker answers, has the standby's `millrace.restore` settings, and has read its disk.
+pub(super) fn held_steps(standby: &Standby, reports: &Reports, id: BrokerId) -> Option<HeldSteps> {
     let report = reports.get(&id)?;
-    (report.footing).filter(|_| report.keys.as_ref() == Some(&standby.keys))
+    (report.held_steps).filter(|_| report.keys.as_ref() == Some(&standby.keys))
 }
 
 impl Course<'_> {
@@ -56,13 +56,13 @@ impl Course<'_> {
     }
 
     fn await_next(&self, next: &Step) -> Option<Request> {
-        let footings = || next.members().map(|id| self.footing(id));
-        if footings().all(|of| of.is_some_and(|of| of.newest() == Some(next.id))) {
-            let is_final = footings().flatten().all(|of| of.is_final);
+        let all_held_steps = || next.members().map(|id| self.held_steps(id));
+        if all_held_steps().all(|of| of.is_some_and(|of| of.newest() == Some(next.id))) {
+            let is_final = all_held_steps().flatten().all(|of| of.is_final);
             let step = next.id;
             return Some(Request::Commit { step, is_final });
         }
-        let gives_up = self.is_stuck || *self.sight == Sight::Away;
+        let gives_up = self.is_stuck || *self.store_view == StoreView::Away;
         if let Some(applied) = &self.standby.applied
             && self.standby.start() == Some(Start::FailOver)
             && gives_up
@@ -80,10 +80,11 @@ impl Course<'_> {
 
     fn start(&self, applied: &Step, start: Start) -> Option<Request> {
         let starting = self.standby.starting.as_deref();
-        let stager = starting.and_then(|brokers| self.footing(*brokers.first()?));
+        let stager = starting.and_then(|brokers| self.held_steps(*brokers.first()?));
         let lacks_logs = stager.is_some_and(|of| of.lacks_logs);
         let has_all = |brokers: &[BrokerId]| !brokers.iter().any(|id| self.is_out(*id, applied));
-        if (starting.is_some_and(has_all) && !lacks_logs) || *self.sight == Sight::Awaited {
+        if (starting.is_some_and(has_all) && !lacks_logs) || *self.store_view == StoreView::Awaited
+        {
             return None;
         }
         let has_none = applied.members().all(|id| self.is_out(id, applied));
@@ -97,18 +98,18 @@ impl Course<'_> {
         }
     }
 
-    /// It waits for a member that has only just fallen silent.
+    /// Waits for a member that does not answer and does not count as lost yet.
     fn seal(&self, applied: &Step) -> Option<Request> {
         let members = applied.members();
         let brokers: Vec<BrokerId> = members.filter(|id| !self.is_out(*id, applied)).collect();
-        let is_certain = brokers.iter().all(|id| self.footing(*id).is_some());
+        let is_certain = brokers.iter().all(|id| self.held_steps(*id).is_some());
         let is_new = self.standby.starting.as_ref() != Some(&brokers);
         let step = applied.id;
         (is_certain && is_new && !brokers.is_empty()).then_some(Request::Seal { step, brokers })
     }
 
     fn aim(&self) -> Option<Request> {
-        let Sight::Newest(source) = self.sight else {
+        let StoreView::Newest(source) = self.store_view else {
             return None;
         };
         let step = Step {
@@ -124,7 +125,7 @@ impl Course<'_> {
 
     fn has_newer(&self, step: &Step) -> bool {
         let known = &step.source;
-        matches!(self.sight, Sight::Newest(of) if of.timeline != known.timeline || of.point > known.point)
+        matches!(self.store_view, StoreView::Newest(of) if of.timeline != known.timeline || of.point > known.point)
     }
 
     /// The brokers that a new step does not wait for.
@@ -136,12 +137,12 @@ impl Course<'_> {
         }
         let was_absent = |id| standby.newest().is_some_and(|of| of.absent.contains(&id));
         let is_gone =
-            |id| self.footing(id).is_none() && (self.lost.contains(&id) || was_absent(id));
+            |id| self.held_steps(id).is_none() && (self.lost.contains(&id) || was_absent(id));
         let is_far = |id| {
-            let both = self.footing(id).zip(applied);
-            both.is_some_and(|(footing, applied)| {
+            let both = self.held_steps(id).zip(applied);
+            both.is_some_and(|(held_steps, applied)| {
                 let near_ms = applied.source.point.time_ms - REJOIN_MS;
-                !footing.has(applied) && footing.time_ms < Some(near_ms)
+                !held_steps.has(applied) && held_steps.time_ms < Some(near_ms)
             })
         };
         let ring = || standby.ring.iter().copied();
@@ -152,13 +153,13 @@ impl Course<'_> {
     }
 
     fn is_out(&self, id: BrokerId, applied: &Step) -> bool {
-        match self.footing(id) {
-            Some(footing) => !footing.has(applied),
+        match self.held_steps(id) {
+            Some(held_steps) => !held_steps.has(applied),
             None => self.lost.contains(&id),
         }
     }
 
-    fn footing(&self, id: BrokerId) -> Option<Footing> {
-        footing(self.standby, self.reports, id)
+    fn held_steps(&self, id: BrokerId) -> Option<HeldSteps> {
+        held_steps(self.standby, self.reports, id)
     }
 }

@@ -16,7 +16,7 @@ use super::super::participants::{self, Silence, select_brokers};
 use super::super::report::{self, Reports};
 use super::super::trouble::Trouble;
 use super::super::{Restores, Settings};
-use super::course::{self, Course, Sight};
+use super::course::{self, Course, StoreView};
 use super::lookout::{self, Lookout};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
@@ -39,7 +39,7 @@ struct Director<'a> {
 struct Looks {
     /// The last result, with the purpose that was known before that look.
     last: Option<(Purpose, Result<Source, Trouble>)>,
-    /// Of the look that is under way.
+    /// The start of the running poll of the store.
     began: Option<Instant>,
 }
 
@@ -125,7 +125,7 @@ impl Director<'_> {
             return submit(self.restores, open.into()).await;
         }
         let mut silent = standby.ring.clone();
-        silent.retain(|id| course::footing(standby, &reports, *id).is_none());
+        silent.retain(|id| course::held_steps(standby, &reports, *id).is_none());
         let patience = (standby.order).map_or(self.settings.patience, |_| START_PATIENCE);
         let lost = memory.silence.observe(silent, Instant::now(), patience);
         let is_stuck = memory.is_stuck(standby, &reports);
@@ -133,7 +133,7 @@ impl Director<'_> {
             standby,
             reports: &reports,
             lost: &lost,
-            sight: &memory.sight(self.sight(standby), standby.order, is_stuck),
+            store_view: &memory.store_view(self.store_view(standby), standby.order, is_stuck),
             is_stuck,
             fresh: Uuid::new_v4(),
         };
@@ -143,7 +143,7 @@ impl Director<'_> {
         }
     }
 
-    /// Makes the cluster a standby with this broker's keys.
+    /// Makes the cluster a standby with this broker's `millrace.restore` settings.
     async fn begin(
         &self,
         image: &Image,
@@ -180,13 +180,13 @@ impl Director<'_> {
         standby.filter(|standby| standby.keys == self.settings.keys())
     }
 
-    fn sight(&self, standby: &Standby) -> Sight {
+    fn store_view(&self, standby: &Standby) -> StoreView {
         let looks = self.looks.lock();
         match looks.last.as_ref().filter(|of| of.0 == purpose(standby)) {
-            _ if looks.is_slow() => Sight::Away,
-            Some((_, Ok(source))) => Sight::Newest(source.clone()),
-            Some((_, Err(_))) => Sight::Away,
-            None => Sight::Awaited,
+            _ if looks.is_slow() => StoreView::Away,
+            Some((_, Ok(source))) => StoreView::Newest(source.clone()),
+            Some((_, Err(_))) => StoreView::Away,
+            None => StoreView::Awaited,
         }
     }
 
@@ -219,13 +219,18 @@ impl Memory {
         has_problem && since.elapsed() >= START_PATIENCE
     }
 
-    fn sight(&mut self, sight: Sight, order: Option<Order>, is_stuck: bool) -> Sight {
+    fn store_view(
+        &mut self,
+        store_view: StoreView,
+        order: Option<Order>,
+        is_stuck: bool,
+    ) -> StoreView {
         self.goal.take_if(|goal| is_stuck || Some(goal.0) != order);
-        match (sight, order) {
-            (Sight::Newest(source), Some(order)) => {
-                Sight::Newest(self.goal.get_or_insert((order, source)).1.clone())
+        match (store_view, order) {
+            (StoreView::Newest(source), Some(order)) => {
+                StoreView::Newest(self.goal.get_or_insert((order, source)).1.clone())
             }
-            (sight, _) => sight,
+            (store_view, _) => store_view,
         }
     }
 }

@@ -39,7 +39,7 @@ struct Failback<'a> {
     found: Option<(Primary, Instant)>,
 }
 
-/// Works while this broker is the controller of a cluster whose keys ask for a failback.
+/// Works while this broker is the controller of a cluster whose settings ask for a failback.
 pub(in crate::restore) async fn run(restores: &Restores, settings: &Settings, backups: &Backups) {
     let (metadata, reporter) = (&restores.0.metadata, &restores.0.reporter);
     let Ok(store) = settings.open_store() else {
@@ -76,7 +76,7 @@ pub(in crate::restore) async fn run(restores: &Restores, settings: &Settings, ba
     }
 }
 
-/// A former standby keeps the keys with which it followed. They count again only after its own handover.
+/// A former standby keeps the settings with which it followed. They ask for a failback only after its own handover.
 pub(in crate::restore) fn is_asked(image: &Image, settings: &Settings) -> bool {
     let own = image.restore.taken_over.and(image.restore.cluster.as_ref());
     let has_old_keys = own.is_some_and(|attempt| attempt.store == settings.store());

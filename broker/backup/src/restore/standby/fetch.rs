@@ -100,7 +100,7 @@ impl Fetch<'_> {
         let pieces = timeline.pieces(reads.pieces, self.step.source.point.number);
         let intake = self.drain(intake, pieces).await?;
         let mut intake = self.drain(intake, self.replay(reads.rests)).await?;
-        for log in intake.parted() {
+        for log in intake.incomplete() {
             tracing::warn!(%log, "the primary has replaced records, so the log is copied again");
             reads.fresh.push(log);
         }

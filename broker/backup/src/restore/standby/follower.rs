@@ -11,7 +11,7 @@ use machine::metadata::restore::standby::{Standby, Step};
 use tokio::time::{Instant, timeout};
 use uuid::Uuid;
 
-use super::super::report::{Footing, Tracked};
+use super::super::report::{HeldSteps, Tracked};
 use super::super::trouble::{Trouble, pause};
 use super::super::{Restores, Settings, copier, copy, directory};
 use super::fetch::Fetch;
@@ -20,8 +20,8 @@ use super::staging;
 use super::state::{Folder, State};
 
 const TEND_INTERVAL: Duration = Duration::from_secs(30);
-/// A store that is back is noticed this soon.
-const PAUSE_LONGEST: Duration = Duration::from_secs(5);
+/// The longest wait after a failure, so that a store that answers again is noticed soon.
+const RETRY_DELAY_MAX: Duration = Duration::from_secs(5);
 
 struct Follower<'a> {
     restores: &'a Restores,
@@ -31,7 +31,7 @@ struct Follower<'a> {
     holdings: Shared,
     /// The lineage for which the holdings were opened.
     lineage: Option<Uuid>,
-    /// Of the last fetch.
+    /// The catalog of the last fetch.
     catalog: Option<Arc<Catalog>>,
     /// The step that is fetched, or the attempt that is laid out.
     tracked: Option<(Uuid, Tracked)>,
@@ -74,7 +74,7 @@ pub(super) async fn run(restores: &Restores, settings: &Settings, store: &Store,
                 let changed = async { drop(images.wait_for(|of| is_sealed(of) != sealed).await) };
                 let _unchanged = timeout(pause(failures), changed).await;
             }
-            _ => drop(timeout(pause(failures).min(PAUSE_LONGEST), images.changed()).await),
+            _ => drop(timeout(pause(failures).min(RETRY_DELAY_MAX), images.changed()).await),
         }
         failures += 1;
     }
@@ -102,22 +102,22 @@ impl Follower<'_> {
             self.open(standby).await?;
         }
         let is_unsealed = standby.starting.is_none();
-        self.footing(|footing| footing.lacks_logs &= !is_unsealed);
-        let footing = self.adopt(standby).await?;
+        self.held_steps(|held_steps| held_steps.lacks_logs &= !is_unsealed);
+        let held_steps = self.adopt(standby).await?;
         let applied = standby.applied.as_ref();
-        let applied = applied.filter(|step| footing.held == Some(step.id));
+        let applied = applied.filter(|step| held_steps.held == Some(step.id));
         match (&standby.starting, attempt.zip(applied)) {
             (Some(_), Some((attempt, _))) => self.lay_out(&image, attempt).await,
             (Some(brokers), None) if brokers.first() == Some(&this) && applied.is_some() => {
                 staging::stage(&self.holdings, self.settings, &image).await
             }
             (Some(_), None) => Ok(()),
-            (None, _) => self.follow(standby, &footing).await,
+            (None, _) => self.follow(standby, &held_steps).await,
         }
     }
 
-    async fn follow(&mut self, standby: &Standby, footing: &Footing) -> Result<(), Trouble> {
-        let step = standby.newest().filter(|step| !footing.has(step));
+    async fn follow(&mut self, standby: &Standby, held_steps: &HeldSteps) -> Result<(), Trouble> {
+        let step = standby.newest().filter(|step| !held_steps.has(step));
         if let Some(step) = step.filter(|of| of.ring.contains(&self.restores.this())) {
             self.fetch(standby, step).await?;
             let image = self.restores.0.metadata.image();
@@ -175,12 +175,12 @@ impl Follower<'_> {
     }
 
     /// A fetched step waits for its commit, unless this broker has no applied step to lose.
-    async fn adopt(&self, standby: &Standby) -> Result<Footing, Trouble> {
-        let footing = self.report(&self.holdings.states().await.unwrap_or_default());
+    async fn adopt(&self, standby: &Standby) -> Result<HeldSteps, Trouble> {
+        let held_steps = self.report(&self.holdings.states().await.unwrap_or_default());
         let applied = standby.applied.as_ref().map(|step| step.id);
-        let is_free = applied.is_none() || footing.held != applied;
-        if footing.fetched.is_none() || !(is_free || footing.fetched == applied) {
-            return Ok(footing);
+        let is_free = applied.is_none() || held_steps.held != applied;
+        if held_steps.fetched.is_none() || !(is_free || held_steps.fetched == applied) {
+            return Ok(held_steps);
         }
         self.holdings.work(|of| of.adopt()).await?;
         Ok(self.report(&self.holdings.states().await.unwrap_or_default()))
@@ -188,7 +188,7 @@ impl Follower<'_> {
 
     async fn fetch(&mut self, standby: &Standby, step: &Step) -> Result<(), Trouble> {
         let (this, mut images) = (self.restores.this(), self.restores.0.metadata.watch());
-        self.footing(|footing| footing.fetched = None);
+        self.held_steps(|held_steps| held_steps.fetched = None);
         self.tracked = None;
         let (_, tracked) =
             (self.tracked).insert((step.id, self.restores.0.reporter.track(step.id)));
@@ -236,7 +236,7 @@ impl Follower<'_> {
         let (staged, groups, id) = (Arc::clone(staged), self.groups.clone(), attempt.id);
         self.track(id);
         let image = copy::blocking(move || staged.opened().map_err(std::io::Error::other)).await?;
-        // The machines are used up, also if this fails.
+        // The layout consumes the replayed state machines, also if it fails. The holdings must then be opened again.
         self.lineage = None;
         (self.holdings.work(move |of| of.lay_out(&groups, &image))).await?;
         self.holdings.close().await?;
@@ -253,21 +253,21 @@ impl Follower<'_> {
         &self.tracked.get_or_insert_with(new).1
     }
 
-    fn report(&self, [held, fetched]: &[Option<Arc<State>>; 2]) -> Footing {
-        let (newest, mut reported) = (fetched.as_ref().or(held.as_ref()), Footing::default());
-        self.footing(|footing| {
-            footing.held = held.as_ref().map(|state| state.step);
-            footing.fetched = fetched.as_ref().map(|state| state.step);
-            footing.time_ms = held.as_ref().map(|state| state.point.time_ms);
-            footing.is_final = newest.is_some_and(|state| state.is_final);
-            footing.bytes = held.as_ref().map_or(0, |state| state.bytes);
-            reported = *footing;
+    fn report(&self, [held, fetched]: &[Option<Arc<State>>; 2]) -> HeldSteps {
+        let (newest, mut reported) = (fetched.as_ref().or(held.as_ref()), HeldSteps::default());
+        self.held_steps(|held_steps| {
+            held_steps.held = held.as_ref().map(|state| state.step);
+            held_steps.fetched = fetched.as_ref().map(|state| state.step);
+            held_steps.time_ms = held.as_ref().map(|state| state.point.time_ms);
+            held_steps.is_final = newest.is_some_and(|state| state.is_final);
+            held_steps.bytes = held.as_ref().map_or(0, |state| state.bytes);
+            reported = *held_steps;
         });
         reported
     }
 
-    fn footing(&self, edit: impl FnOnce(&mut Footing)) {
-        (self.restores.0.reporter).edit(|report| edit(report.footing.get_or_insert_default()));
+    fn held_steps(&self, edit: impl FnOnce(&mut HeldSteps)) {
+        (self.restores.0.reporter).edit(|report| edit(report.held_steps.get_or_insert_default()));
     }
 }
 

@@ -55,14 +55,14 @@ impl Intake {
         self.cursors.insert(log, cursor);
     }
 
-    /// Ends the continuing, and returns the partitions that it has not brought to their ends.
-    pub(super) fn parted(&mut self) -> Vec<LogKey> {
+    /// Drops the cursors, and returns the partitions that have not reached their ends. They need a fresh copy.
+    pub(super) fn incomplete(&mut self) -> Vec<LogKey> {
         let cursors = std::mem::take(&mut self.cursors).into_iter();
-        let parted = cursors.filter(|(log, cursor)| {
+        let incomplete = cursors.filter(|(log, cursor)| {
             let is_whole = self.logs.get(log).is_some_and(|of| cursor.is_at(of.end));
             matches!(log, LogKey::Partition(_)) && !is_whole
         });
-        parted.map(|(log, _)| log).collect()
+        incomplete.map(|(log, _)| log).collect()
     }
 
     pub(super) fn take(&mut self, log: LogKey, chunk: Chunk, is_from_slab: bool) -> io::Result<()> {

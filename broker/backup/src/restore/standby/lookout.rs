@@ -35,7 +35,7 @@ pub(super) struct Lookout {
     dismissed: BTreeSet<Uuid>,
 }
 
-/// The primary that the keys mean. `own` may have written points while it was blank.
+/// The primary that the settings select. `own` may have written points while it was blank.
 pub(super) async fn choose(
     store: &Store,
     settings: &Settings,

@@ -19,7 +19,7 @@ pub(super) struct Machines {
     /// The data directory.
     directory: PathBuf,
     restorer: ShardRestorer,
-    /// Each machine comes with the part of a spool that it has taken.
+    /// Each state machine is paired with the part of its spool that it has replayed.
     metadata: Option<(Spool, ImageRebuild)>,
     shards: BTreeMap<ShardId, (Spool, RestoredShard)>,
 }

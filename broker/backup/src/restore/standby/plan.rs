@@ -79,7 +79,7 @@ fn may_continue(target: Target<'_>, held: &Held, point: Option<u64>) -> bool {
             // A tiered log was never trimmed past a delayed record that still waits.
             LogKey::Partition(_) => target.local_from.is_some() || held.start <= head.start,
             LogKey::Classic(_) => {
-                point.is_some() && !is_wasteful(held, head) && has_none_back(held, head)
+                point.is_some() && !is_wasteful(held, head) && has_no_returned_message(held, head)
             }
             LogKey::Metadata | LogKey::Shard(_) => point.is_some(),
         }
@@ -99,7 +99,7 @@ fn is_wasteful(held: &Held, head: &Head) -> bool {
 }
 
 /// A settled message can come back after a crash of its broker, and the spool may lack it.
-fn has_none_back(held: &Held, head: &Head) -> bool {
+fn has_no_returned_message(held: &Held, head: &Head) -> bool {
     let end = held.end.cast_unsigned();
     let decoded = || {
         Live::decode(&held.state)

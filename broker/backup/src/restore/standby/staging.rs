@@ -37,11 +37,11 @@ pub(super) async fn stage(
     let parts = holdings.work(move |of| parts(of, inputs, has_own_store));
     let parts = parts.await?;
     restores.0.reporter.edit(|report| {
-        report.footing.get_or_insert_default().lacks_logs = parts.is_err();
+        report.held_steps.get_or_insert_default().lacks_logs = parts.is_err();
     });
     let parts = parts.map_err(Trouble::Passing)?;
     let reports = report::gather(&restores.0.mesh).await;
-    let footings = brokers.iter().filter_map(|id| reports.get(id)?.footing);
+    let all_held_steps = brokers.iter().filter_map(|id| reports.get(id)?.held_steps);
     let attempt = Attempt {
         id: Uuid::new_v4(),
         keys: keys.clone(),
@@ -49,7 +49,7 @@ pub(super) async fn stage(
         source: step.source.clone(),
         brokers: brokers.clone(),
         parts: parts.len(),
-        bytes: footings.map(|footing| footing.bytes).sum(),
+        bytes: all_held_steps.map(|held_steps| held_steps.bytes).sum(),
         phase: Phase::Copying,
     };
     let (id, metadata) = (attempt.id, &restores.0.metadata);

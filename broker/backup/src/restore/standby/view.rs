@@ -71,7 +71,7 @@ fn following(store: &str, applied: &Step, lag: f64) -> String {
 /// The bytes that the brokers have, and those that they will have.
 fn bytes(standby: &Standby, reports: &Reports) -> (u64, u64) {
     let of_brokers = reports.values().map(|report| {
-        let held = report.footing.map_or(0, |footing| footing.bytes);
+        let held = report.held_steps.map_or(0, |held_steps| held_steps.bytes);
         let first = standby.next.as_ref().filter(|_| standby.applied.is_none());
         let work = first.and_then(|step| report.work.get(&step.id));
         work.map_or((held, held), |of| {

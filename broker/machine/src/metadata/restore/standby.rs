@@ -24,7 +24,7 @@ use super::{Restore, Source, handover};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Standby {
     pub primary: Primary,
-    /// The keys that ask for the standby, as text.
+    /// The `millrace.restore` settings that ask for the standby, as text.
     pub keys: String,
     /// The brokers that get the data. Neighbours are in different racks.
     pub ring: Vec<BrokerId>,
@@ -45,7 +45,7 @@ pub struct Primary {
     pub lineage: Uuid,
     /// The store's URL and endpoint.
     pub store: String,
-    /// The timeline that the keys name.
+    /// The timeline that the settings name.
     pub named: Option<Uuid>,
     /// The timeline of the first step.
     pub timeline: Uuid,

@@ -11,7 +11,7 @@ use crate::transfer::Destination;
 use crate::transfer::outlet::{Answer, Outlet};
 
 /// How long after a refusal messages are published one at a time.
-const CAREFUL_FOR: Duration = Duration::from_secs(3);
+const ONE_AT_A_TIME_FOR: Duration = Duration::from_secs(3);
 /// The longest wait before an attempt that may be a duplicate.
 const REPEAT_WAIT_MAX: Duration = Duration::from_secs(600);
 
@@ -109,7 +109,7 @@ impl Pump {
             self.destination_retry.succeed();
             self.refusal_retry.succeed();
             if self.refusal.take().is_some() {
-                self.careful_until = Some(Instant::now() + CAREFUL_FOR);
+                self.careful_until = Some(Instant::now() + ONE_AT_A_TIME_FOR);
             }
         }
     }

@@ -50,7 +50,7 @@ struct World {
     standby: Standby,
     reports: Reports,
     lost: Vec<BrokerId>,
-    sight: Sight,
+    store_view: StoreView,
     is_stuck: bool,
 }
 
@@ -67,10 +67,10 @@ impl World {
         let (keys, ring) = (String::new(), RING.to_vec());
         let report = Report {
             keys: Some(String::new()),
-            footing: Some(Footing {
+            held_steps: Some(HeldSteps {
                 held: Some(id(1)),
                 time_ms: Some(source(1).point.time_ms),
-                ..Footing::default()
+                ..HeldSteps::default()
             }),
             ..Report::default()
         };
@@ -86,14 +86,14 @@ impl World {
             },
             reports: RING.map(|id| (id, report.clone())).into(),
             lost: Vec::new(),
-            sight: Sight::Newest(source(1)),
+            store_view: StoreView::Newest(source(1)),
             is_stuck: false,
         }
     }
 
-    fn footing(&mut self, broker: i32) -> &mut Footing {
+    fn held_steps(&mut self, broker: i32) -> &mut HeldSteps {
         let report = self.reports.get_mut(&BrokerId(broker)).unwrap();
-        report.footing.as_mut().unwrap()
+        report.held_steps.as_mut().unwrap()
     }
 
     fn decide(&self) -> Option<Request> {
@@ -101,7 +101,7 @@ impl World {
             standby: &self.standby,
             reports: &self.reports,
             lost: &self.lost,
-            sight: &self.sight,
+            store_view: &self.store_view,
             is_stuck: self.is_stuck,
             fresh: id(FRESH),
         };
@@ -113,12 +113,12 @@ impl World {
 fn a_step_is_committed_only_when_every_member_has_it() {
     let mut world = World::new(None);
     assert_eq!(world.decide(), None);
-    world.sight = Sight::Newest(source(2));
+    world.store_view = StoreView::Newest(source(2));
     assert_eq!(world.decide(), aim(2, &[]));
-    (world.standby.next, world.sight) = (Some(step(2)), Sight::Newest(source(3)));
+    (world.standby.next, world.store_view) = (Some(step(2)), StoreView::Newest(source(3)));
     for broker in 0..3 {
         assert_eq!(world.decide(), None);
-        world.footing(broker).fetched = Some(id(2));
+        world.held_steps(broker).fetched = Some(id(2));
     }
     let (step, is_final) = (id(2), false);
     assert_eq!(world.decide(), Some(Request::Commit { step, is_final }));
@@ -127,7 +127,7 @@ fn a_step_is_committed_only_when_every_member_has_it() {
 #[test]
 fn a_step_that_cannot_be_read_is_replaced_by_a_newer_one() {
     let mut world = World::new(None);
-    (world.standby.next, world.sight) = (Some(step(2)), Sight::Newest(source(2)));
+    (world.standby.next, world.store_view) = (Some(step(2)), StoreView::Newest(source(2)));
     let failed = Progress {
         has_failed: true,
         ..Progress::default()
@@ -135,34 +135,34 @@ fn a_step_that_cannot_be_read_is_replaced_by_a_newer_one() {
     let report = world.reports.get_mut(&RING[0]).unwrap();
     report.work.insert(id(2), failed);
     assert_eq!(world.decide(), None);
-    world.sight = Sight::Newest(source(3));
+    world.store_view = StoreView::Newest(source(3));
     assert_eq!(world.decide(), aim(3, &[]));
 }
 
 #[test]
 fn a_broker_without_its_disk_is_absent_until_it_has_caught_up() {
     let mut world = World::new(None);
-    *world.footing(2) = Footing::default();
+    *world.held_steps(2) = HeldSteps::default();
     assert_eq!(world.decide(), aim(1, &RING[2..]));
     world.standby.applied.as_mut().unwrap().absent = RING[2..].to_vec();
     assert_eq!(world.decide(), None);
-    world.footing(2).time_ms = Some(source(1).point.time_ms - REJOIN_MS);
+    world.held_steps(2).time_ms = Some(source(1).point.time_ms - REJOIN_MS);
     assert_eq!(world.decide(), aim(1, &[]));
 }
 
 #[test]
 fn a_fail_over_takes_the_newest_point_that_it_can_read() {
     let mut world = World::new(Some(Start::FailOver));
-    for (sight, expected) in [
-        (Sight::Awaited, None),
-        (Sight::Newest(source(2)), aim(2, &[])),
-        (Sight::Newest(source(1)), seal(&RING)),
-        (Sight::Away, seal(&RING)),
+    for (store_view, expected) in [
+        (StoreView::Awaited, None),
+        (StoreView::Newest(source(2)), aim(2, &[])),
+        (StoreView::Newest(source(1)), seal(&RING)),
+        (StoreView::Away, seal(&RING)),
     ] {
-        world.sight = sight;
+        world.store_view = store_view;
         assert_eq!(world.decide(), expected);
     }
-    (world.standby.next, world.sight) = (Some(step(2)), Sight::Newest(source(2)));
+    (world.standby.next, world.store_view) = (Some(step(2)), StoreView::Newest(source(2)));
     assert_eq!(world.decide(), None);
     world.is_stuck = true;
     assert_eq!(world.decide(), seal(&RING));
@@ -179,9 +179,9 @@ fn a_start_leaves_a_lost_broker_out_and_fetches_the_logs_that_only_it_had() {
     assert_eq!(world.decide(), seal(&RING[..2]));
     world.standby.starting = Some(RING[..2].to_vec());
     assert_eq!(world.decide(), None);
-    world.footing(0).lacks_logs = true;
+    world.held_steps(0).lacks_logs = true;
     assert_eq!(world.decide(), aim(1, &RING[2..]));
-    world.sight = Sight::Away;
+    world.store_view = StoreView::Away;
     assert_eq!(world.decide(), None);
 }
 
@@ -190,12 +190,12 @@ fn a_promotion_starts_only_at_a_final_point_that_is_the_newest() {
     let mut world = World::new(Some(Start::Promote));
     assert_eq!(world.decide(), Some(Request::Withdraw));
     world.standby.applied.as_mut().unwrap().is_final = true;
-    for (sight, expected) in [
-        (Sight::Away, None),
-        (Sight::Newest(source(2)), aim(2, &[])),
-        (Sight::Newest(source(1)), seal(&RING)),
+    for (store_view, expected) in [
+        (StoreView::Away, None),
+        (StoreView::Newest(source(2)), aim(2, &[])),
+        (StoreView::Newest(source(1)), seal(&RING)),
     ] {
-        world.sight = sight;
+        world.store_view = store_view;
         assert_eq!(world.decide(), expected);
     }
 }
