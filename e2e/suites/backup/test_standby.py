@@ -194,6 +194,25 @@ class Switching(StandbyCase):
         verb(west, "fail-over")
         self.assertEqual(west.values("orders"), [*orders, b"east"])
 
+    def test_the_roles_change_back_with_an_idle_tiered_topic(self):
+        east_store, west_store = self.folder(), self.folder()
+        east = self.backed_up(east_store, 1, {"log.retention.check.interval.ms": 200})
+        east.topic("tiered", 1, {"remote.storage.enable": "true", "local.retention.ms": 1, "segment.bytes": MIB})
+        records = numbered(40, 0, 100_000)
+        east.produce("tiered", records)
+        east.await_status("slabs", lambda of: of["tiering"]["bytes"] >= 2 * MIB)
+        west = self.standby(east_store, 1, west_store.settings(OWN) | BACKUP)
+        catch_up(west, east)
+        verb(east, "hand-over")
+        verb(west, "promote")
+
+        restart(east, west_store.settings(FROM) | FOLLOW)
+        catch_up(east, west)
+        verb(west, "hand-over")
+        verb(east, "promote")
+        until("the topics", lambda: serves(east.running()))
+        self.assert_same(east.values("tiered"), records)
+
     def test_a_handover_survives_a_restart_and_is_undone(self):
         store = self.folder()
         primary = self.backed_up(store)
