@@ -57,7 +57,11 @@ impl Control {
             batches += verified.batches;
             findings.extend(verified.findings);
         }
-        let done = format!("Both sides are equal in {partitions}. Batches compared: {batches}.");
+        let done = if mirrors.is_empty() {
+            "There is no mirror to compare.".to_owned()
+        } else {
+            format!("Both sides are equal in {partitions}. Batches compared: {batches}.")
+        };
         report(
             names(&mirrors),
             findings,

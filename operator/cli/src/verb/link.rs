@@ -125,7 +125,8 @@ async fn create(admin: &Admin, format: Format, flags: &source::Flags) -> Result<
         Outcome::Altered => "changed",
         Outcome::Unchanged => "unchanged",
     };
-    let sentence = format!("link '{name}' is {outcome}; follow it with `millrace link show`");
+    let sentence =
+        format!("link '{name}' is {outcome}; follow it with `millrace link show {name}`");
     done(format, &put, &sentence)
 }
 

@@ -152,7 +152,13 @@ fn filter(include: &[String], exclude: &[String]) -> NameFilter {
 fn read_secret(folder: &Path) -> Result<LinkCredentials> {
     let unreadable = |path: &Path| format!("cannot read {}", path.display());
     let mut credentials = LinkCredentials::new();
-    for entry in fs::read_dir(folder).with_context(|| unreadable(folder))? {
+    let no_folder = || {
+        format!(
+            "{} as a folder with one file for each key",
+            unreadable(folder)
+        )
+    };
+    for entry in fs::read_dir(folder).with_context(no_folder)? {
         let entry = entry.with_context(|| unreadable(folder))?;
         let (key, path) = (entry.file_name(), entry.path());
         let key = key.to_string_lossy();
