@@ -73,7 +73,8 @@ impl Control {
                 .unwrap_or_else(|finding| vec![finding]);
         }
         let done = match stopped.len() {
-            0 => "No chosen mirror has stopped, so nothing has changed.".to_owned(),
+            // A former controller may have carried out this request.
+            0 => "No chosen mirror is stopped now, so none needs a resync.".to_owned(),
             count => format!("Restarted {}.", counted(count, "mirror")),
         };
         report(
@@ -130,6 +131,10 @@ impl Control {
             let outcome = match remedy(member, stop.cause, &catalog) {
                 Remedy::Continue => self.continue_copy(member).await.map(|()| None),
                 Remedy::CopyAgain => {
+                    if let Some(finding) = self.streams_in_the_way(member) {
+                        findings.push(finding);
+                        continue;
+                    }
                     let known = match readers.take() {
                         Some(known) => known,
                         None => self.readers_here(link).await,
@@ -157,6 +162,23 @@ impl Control {
             findings.extend(outcome.unwrap_or_else(failed));
         }
         Ok(findings)
+    }
+
+    /// Deleting a topic deletes the streams that show it, and their bindings.
+    fn streams_in_the_way(&self, member: &Member) -> Option<LinkFinding> {
+        let streams = self.metadata.image().indexes().queues.streams_of(member.id);
+        if streams.is_empty() {
+            return None;
+        }
+        let labels = streams
+            .iter()
+            .map(|of| format!("'{}' in '{}'", of.name, of.vhost));
+        let message = format!(
+            "Discarding '{}' would delete these streams and their bindings: {}. Delete them, run the resync, and then declare them again.",
+            member.name,
+            listed(labels)
+        );
+        Some(blocker("HasStreams", &member.name, message))
     }
 
     async fn continue_copy(&self, member: &Member) -> Result<(), String> {
