@@ -78,13 +78,18 @@ class Local:
         self.process.wait()
 
 
-def start(millrace: str, data: Path, *arguments: object, env: Mapping[str, str] | None = None, cwd: Path | None = None) -> Local:
-    """Returns when the cluster is ready. The files `log` and `ready` are written beside the folder `data`."""
+def launch(millrace: str, data: Path, *arguments: object, env: Mapping[str, str] | None = None, cwd: Path | None = None) -> Local:
+    """Returns at once. The files `log` and `ready` are written beside the folder `data`."""
     log, ready = data.with_name("log"), data.with_name("ready")
     ready.unlink(missing_ok=True)
     command = [millrace, "local", *map(str, ["--data", data, "--ready-file", ready, *arguments])]
     with log.open("w") as output:
-        local = Local(subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=output, stderr=output, env=env, cwd=cwd), data, log, ready)
+        return Local(subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=output, stderr=output, env=env, cwd=cwd), data, log, ready)
+
+
+def start(millrace: str, data: Path, *arguments: object, env: Mapping[str, str] | None = None, cwd: Path | None = None) -> Local:
+    """Returns when the cluster is ready."""
+    local = launch(millrace, data, *arguments, env=env, cwd=cwd)
     try:
         local.await_ready()
     except BaseException:

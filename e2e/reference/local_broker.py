@@ -14,6 +14,7 @@ import cluster
 DEADLINE_S = 60
 PEER_PORT = 7644
 MANIFEST = pathlib.Path(__file__).with_name("cluster.yaml")
+STANDBY = MANIFEST.with_name("standby.yaml")
 
 
 class Ports(NamedTuple):
@@ -41,3 +42,18 @@ def running(binary: str, *flags: str) -> Iterator[Ports]:
         cluster.running(binary, pathlib.Path(folder, "data"), "-f", MANIFEST, "--port-offset", offset, *flags, cwd=pathlib.Path(folder)),
     ):
         yield Ports(*(port + offset for port in Ports()))
+
+
+@contextlib.contextmanager
+def standby(binary: str) -> Iterator[Ports]:
+    """A standby of another broker. It may not listen yet: local mode reports no standby as ready."""
+    with tempfile.TemporaryDirectory() as name:
+        folder = pathlib.Path(name)
+        (folder / "standby").mkdir()
+        with cluster.running(binary, folder / "data", "-f", MANIFEST, "--port-offset", free_offset(), cwd=folder):
+            offset = free_offset()
+            local = cluster.launch(binary, folder / "standby/data", "-f", STANDBY, "--port-offset", offset, cwd=folder)
+            try:
+                yield Ports(*(port + offset for port in Ports()))
+            finally:
+                local.stop()

@@ -1,5 +1,6 @@
 """The metrics of a running broker, those of the operator, and the alerts of the chart."""
 
+import contextlib
 import re
 import time
 
@@ -36,12 +37,13 @@ TITLES = {
 def sections(wording: Wording, binary: str) -> dict[str, str]:
     with local_broker.running(binary, "--tls") as ports:
         of_tls = {name: metric for name, metric in scrape(ports.admin, "/metrics").items() if "_certificate_" in name}
+    of_standby = standby_metrics(binary)
     with local_broker.running(binary) as ports, traffic.flowing(ports) as produce:
         # Each of these needs an entry in the file, which therefore says when the scrape is complete.
         expected = {name for name in wording.sections["descriptions"] if name.startswith("millrace_")}
         deadline = time.monotonic() + local_broker.DEADLINE_S
         while True:
-            own = scrape(ports.admin, "/metrics") | of_tls
+            own = scrape(ports.admin, "/metrics") | of_tls | of_standby
             rabbitmq = scrape(ports.management, "/metrics") | scrape(ports.management, "/metrics/per-object")
             every = own | rabbitmq
             missing = (expected | set(every)) - {name for name, metric in every.items() if metric.has_samples}
@@ -57,6 +59,18 @@ def sections(wording: Wording, binary: str) -> dict[str, str]:
             wording.complain(f"the code declares the metric {name}, which the broker did not export: make traffic.py cause it")
     return {"broker": broker_tables(wording, own), "rabbitmq": rabbitmq_table(wording, rabbitmq, families),
             "operator": operator_table(wording), "alerts": alerts_table(wording)}
+
+
+def standby_metrics(binary: str) -> dict[str, Metric]:
+    """A standby exports them once it has applied a point."""
+    found: dict[str, Metric] = {}
+    with local_broker.standby(binary) as ports:
+        deadline = time.monotonic() + local_broker.DEADLINE_S
+        while not found and time.monotonic() < deadline:
+            time.sleep(0.2)
+            with contextlib.suppress(OSError):
+                found = {name: metric for name, metric in scrape(ports.admin, "/metrics").items() if "_standby_" in name}
+    return found
 
 
 def declared(folder: str) -> set[str]:

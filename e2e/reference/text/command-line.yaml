@@ -4,6 +4,7 @@ descriptions:
   cluster <BROKER>: ID of the broker.
   shard <BROKER>: ID of the broker.
   backup <NAME>: Name of the backup.
+  link <NAME>: Name of the link.
   topic <NAME>: Name of the topic.
   queue <NAME>: Name of the queue.
   user <NAME>: Name of the user.

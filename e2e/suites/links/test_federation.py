@@ -43,7 +43,9 @@ class Scenes(LinkCase):
         upstream = here.http("GET", "parameters/federation-upstream/%2F/central")["value"]
         here.put("federation-upstream", "central", upstream | {"paused": True})
         here.await_links(3, "paused")
-        until("the end of the link", lambda: not remote.http("GET", f"consumers/{remote.path}"))
+        # RabbitMQ's list of consumers lags behind, so a passive declaration counts them.
+        queues = [of["name"] for of in remote.http("GET", f"queues/{remote.path}")]
+        until("the end of the links", lambda: not any(remote.counts(queue)[1] for queue in queues))
         remote.publish("gone", [b"unwanted"], "events")
         remote.publish("eu.3", numbered(300), "events")
         here.http("DELETE", "queues/%2F/gone")

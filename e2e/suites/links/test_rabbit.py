@@ -327,7 +327,8 @@ class Moving(RabbitCase):
         here.http("PUT", "users/twins-app", {"password": "local-secret", "tags": ""})
 
         def permitted() -> set[str]:
-            return {of["user"] for of in here.http("GET", "permissions") if of["vhost"] == "twins"}
+            """The built-in `guest` is listed for every virtual host."""
+            return {of["user"] for of in here.http("GET", "permissions") if of["vhost"] == "twins"} - {"guest"}
 
         link = self.link(cluster)
         self.assertIn("OtherUser", reasons(link.check(), False))
@@ -335,6 +336,7 @@ class Moving(RabbitCase):
         self.assertEqual((permitted(), "OtherUser" in reasons(link.status(), False)), ({"mover"}, True))
         here.http("DELETE", "users/twins-app")
         until("the source's user", lambda: permitted() == {"mover", "twins-app"})
+        until("the end of the warning", lambda: "OtherUser" not in reasons(link.status(), False))
         self.channel(cluster)
 
     def test_the_walk_through_of_the_manual(self) -> None:

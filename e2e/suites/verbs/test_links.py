@@ -22,6 +22,8 @@ def test_a_link_is_checked_followed_and_promoted(private_cluster, tmp_path):
     assert sorted(new.json("link", "check", *source)["members"]) == ["a", "b", "c", "d"]
     assert new.json("link", "list") == []
     assert "cannot read" in new.fails("link", "create", *source, "--secret", tmp_path / "missing")
+    (tmp_path / "empty").mkdir()
+    assert "has no files" in new.fails("link", "create", *source, "--secret", tmp_path / "empty")
 
     assert "created" in new.run("link", "create", *source).stdout
     assert new.json("link", "create", *source)["outcome"] == "unchanged"

@@ -52,6 +52,12 @@ fn rabbit(source: &RabbitSource) -> admin::RabbitSource {
     }
 }
 
+/// An editor may add a byte order mark and a last line break. Neither is part of a password.
+pub fn credential(text: &str) -> Secret {
+    let text = text.trim_start_matches('\u{feff}');
+    Secret::new(text.trim_end_matches(['\r', '\n']))
+}
+
 /// `values` are those of the Secret `name`, which `field` names. No refusal quotes a value.
 pub(crate) fn credentials(
     (field, name): (&'static str, &str),
@@ -67,7 +73,7 @@ pub(crate) fn credentials(
         return Err(refusal(format!("the Secret {name} has no keys")));
     }
     let text = |(key, bytes): (String, Vec<u8>)| match String::from_utf8(bytes) {
-        Ok(text) => Ok((key, Secret::new(text))),
+        Ok(text) => Ok((key, credential(&text))),
         Err(_) => Err(refusal(format!(
             "the key {key} of the Secret {name} is not text; give certificates as PEM"
         ))),

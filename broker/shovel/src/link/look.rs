@@ -133,9 +133,8 @@ impl Links {
     ) -> Result<Vec<Found>, LinkFinding> {
         let definitions = &self.parts.definitions;
         let mut local = objects::of(definitions.export().await);
-        let is_guest_here = objects::has_user(&local, GUEST);
-        let lacks_guest = !is_guest_here && objects::has_user(&all, GUEST);
-        let source = objects::select(all, vhosts, is_guest_here);
+        let lacks_guest = !objects::has_user(&local, GUEST) && objects::has_user(&all, GUEST);
+        let source = objects::select(all, vhosts);
         // The second round has the permissions of the users that the first one has imported.
         for now_ms in [retry_ms.unwrap_or(i64::MIN), i64::MIN] {
             let keys = merge.plan(&source, &local, now_ms);

@@ -222,11 +222,11 @@ pub(super) fn has_user(objects: &Objects, name: &str) -> bool {
 }
 
 /// The objects that a link imports: those of `vhosts`, and the users with a permission there.
-pub(super) fn select(mut objects: Objects, vhosts: &Vhosts, is_guest_here: bool) -> Objects {
+pub(super) fn select(mut objects: Objects, vhosts: &Vhosts) -> Objects {
     objects.retain(|key, object| {
         let is_wanted = match key.kind.list {
             "users" => return key.name() != GUEST,
-            "permissions" | "topic_permissions" => key.name() != GUEST || is_guest_here,
+            "permissions" | "topic_permissions" => key.name() != GUEST,
             "exchanges" => !key.name().is_empty() && !key.name().starts_with("amq."),
             // An auto-delete queue would never be deleted here.
             "queues" => object.whole.get("auto_delete") != Some(&Value::Bool(true)),
@@ -299,7 +299,7 @@ mod tests {
             ],
             "bindings": [binding("kept"), binding("brief")],
         }));
-        let selected = select(all, &["a".into()].into(), false);
+        let selected = select(all, &["a".into()].into());
         let subjects: Vec<String> = selected.keys().map(Key::subject).collect();
         let expected = [
             "binding of 'x' to 'kept' by '' in 'a'",

@@ -53,6 +53,9 @@ fn an_empty_or_binary_secret_is_refused_without_its_value() {
     let values = [("password".to_owned(), b"hunter2\xff".to_vec())];
     let message = credentials(named, values.into()).unwrap_err().message;
     assert!(message.contains("password") && !message.contains("hunter2"));
+    let values = [("password".to_owned(), "\u{feff}hunter2 \r\n".into())];
+    let read = credentials(named, values.into()).unwrap();
+    assert_eq!(read["password"].expose(), "hunter2 ");
 }
 
 #[test]

@@ -177,7 +177,7 @@ fn a_changed_spec_keeps_the_source_also_without_mirrors() {
 fn a_reread_stays_until_it_has_no_group() {
     let mut cluster = Cluster::linked();
     let note = |groups: Vec<String>| {
-        let reread = crate::metadata::link::Reread {
+        let reread = link::Reread {
             link: "old".into(),
             discarded: Default::default(),
             starts: vec![3],

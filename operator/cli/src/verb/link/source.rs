@@ -167,15 +167,20 @@ fn read_secret(folder: &Path) -> Result<LinkCredentials> {
             credentials.insert(key.into_owned(), value);
         }
     }
+    // Without credentials the link would connect in plain text.
+    ensure!(
+        !credentials.is_empty(),
+        "{} has no files; add one for each key, or leave out --secret",
+        folder.display()
+    );
     Ok(credentials)
 }
 
-/// An editor ends a file with a line break, which is no part of a password.
 fn read_value(path: &Path) -> Result<Secret> {
     ensure!(path.is_file(), "it is not a file");
     let mut text = String::new();
     let mut file = File::open(path)?.take(VALUE_BYTES_MAX as u64 + 1);
     file.read_to_string(&mut text)?;
     ensure!(text.len() <= VALUE_BYTES_MAX, "it has more than 1 MiB");
-    Ok(Secret::new(text.trim_end_matches(['\r', '\n'])))
+    Ok(operator::plan::link::credential(&text))
 }
