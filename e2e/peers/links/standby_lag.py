@@ -31,7 +31,6 @@ def row(sizes: argparse.Namespace) -> Iterator[Line]:
 
             began = time.monotonic()
             standby.millrace("restore", "fail-over")
-            standby.millrace("restore", "finish")
             standby.produce(TOPIC, [b"after"])
             standby.publish(QUEUE, [b"after"], "quorum")
             seconds = time.monotonic() - began
