@@ -14,4 +14,4 @@ pub use broker_queue as queue;
 pub use broker_registry as registry;
 pub use broker_runtime::telemetry;
 pub use config::Config;
-pub use node::run;
+pub use node::{End, run};

@@ -76,11 +76,20 @@ pub struct Node {
     stop_admin: CancellationToken,
 }
 
+/// Why a broker has ended without a failure.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum End {
+    Stopped,
+    /// The cluster has become a standby. The caller must replace the process, because the broker's tasks keep
+    /// their connections: a peer would go on talking to the stopped broker.
+    StartAgain,
+}
+
 /// Runs one broker until it is told to stop or cannot go on.
 ///
 /// # Errors
 /// When it cannot start, its disk fails, or its id was taken by another process.
-pub fn run(config: Config) -> BoxFuture<'static, anyhow::Result<()>> {
+pub fn run(config: Config) -> BoxFuture<'static, anyhow::Result<End>> {
     Box::pin(async move {
         let mut terminate = signal(SignalKind::terminate())?;
         let mut interrupt = signal(SignalKind::interrupt())?;
@@ -88,33 +97,29 @@ pub fn run(config: Config) -> BoxFuture<'static, anyhow::Result<()>> {
         if broker_config::available::memory_bytes() < SMALL_MEMORY_BYTES {
             broker_runtime::trim::map_large_blocks();
         }
-        let mut sockets = Sockets::bind(&config).await?;
-        loop {
-            let mut node = tokio::select! {
-                node = Node::start(config.clone(), sockets) => node?,
-                // Nothing is written yet that would have to be closed.
-                _ = terminate.recv() => return Ok(()),
-                _ = interrupt.recv() => return Ok(()),
-            };
-            let failed_back =
-                restore::failed_back(node.registration.clone(), node.metadata.watch());
-            let starts_again = tokio::select! {
-                _ = terminate.recv() => false,
-                _ = interrupt.recv() => false,
-                () = failed_back => true,
-                failure = node.failed() => return Err(failure),
-            };
-            if !starts_again {
+        let sockets = Sockets::bind(&config).await?;
+        let mut node = tokio::select! {
+            node = Node::start(config, sockets) => node?,
+            // Nothing is written yet that would have to be closed.
+            _ = terminate.recv() => return Ok(End::Stopped),
+            _ = interrupt.recv() => return Ok(End::Stopped),
+        };
+        let failed_back = restore::failed_back(node.registration.clone(), node.metadata.watch());
+        let end = tokio::select! {
+            _ = terminate.recv() => End::Stopped,
+            _ = interrupt.recv() => End::Stopped,
+            () = failed_back => End::StartAgain,
+            failure = node.failed() => return Err(failure),
+        };
+        match end {
+            End::Stopped => {
                 tracing::info!("broker stops");
                 node.drain().await;
-                return node.stop().await;
             }
-            tracing::info!("broker starts again as a standby");
-            let data_dir = Arc::downgrade(&node.data_dir);
-            node.stop().await?;
-            restore::await_release(data_dir).await;
-            sockets = restore::bind_again(&config).await?;
+            End::StartAgain => tracing::info!("broker starts again as a standby"),
         }
+        node.stop().await?;
+        Ok(end)
     })
 }
 

@@ -1,21 +1,13 @@
 //! Holds a registered broker back while its cluster is being restored.
 
-use std::sync::{Arc, Weak};
-use std::time::Duration;
+use std::sync::Arc;
 
 use broker_backup::restore::{self, Restores};
 use broker_metadata::Registration;
 use machine::metadata::image::Image;
 use tokio::sync::watch;
-use tokio::time::{Instant, sleep};
 
-use super::Sockets;
 use super::serving::Parts;
-use crate::Config;
-
-const RELEASE_TIMEOUT: Duration = Duration::from_secs(30);
-const REBIND_TIMEOUT: Duration = Duration::from_secs(10);
-const REBIND_INTERVAL: Duration = Duration::from_millis(50);
 
 pub(super) fn announce(parts: &Parts) {
     if let Some(settings) = &parts.config.restore {
@@ -49,24 +41,5 @@ pub(super) async fn failed_back(
     let is_standby = |image: &Arc<Image>| image.restore.standby.is_some();
     if !serves || images.wait_for(is_standby).await.is_err() {
         std::future::pending::<()>().await;
-    }
-}
-
-/// A task of the stopped broker may still hold the data directory, and its lock would end the next start.
-pub(super) async fn await_release<T>(data_dir: Weak<T>) {
-    let deadline = Instant::now() + RELEASE_TIMEOUT;
-    while data_dir.strong_count() > 0 && Instant::now() < deadline {
-        sleep(REBIND_INTERVAL).await;
-    }
-}
-
-/// An aborted task of the stopped broker may still hold a socket.
-pub(super) async fn bind_again(config: &Config) -> anyhow::Result<Sockets> {
-    let deadline = Instant::now() + REBIND_TIMEOUT;
-    loop {
-        match Sockets::bind(config).await {
-            Err(_) if Instant::now() < deadline => sleep(REBIND_INTERVAL).await,
-            bound => return Ok(bound?),
-        }
     }
 }

@@ -1,6 +1,8 @@
 //! `millrace broker`: one node.
 
+use std::os::unix::process::CommandExt as _;
 use std::path::PathBuf;
+use std::process::Command;
 use std::sync::Arc;
 
 use anyhow::{Context as _, Result};
@@ -55,7 +57,21 @@ pub(crate) fn run(mut args: Args) -> Result<()> {
         brokers: Box::new(crate::migration::Brokers::new()?),
         refused_by_brokers: crate::manifests::refused_by_brokers,
     }));
-    runtime::all_cores(broker::run(config))
+    runtime::all_cores(async {
+        match broker::run(config).await? {
+            broker::End::Stopped => Ok(()),
+            broker::End::StartAgain => start_again(),
+        }
+    })
+}
+
+/// Replaces the program and keeps the process id, so a supervisor sees no exit. Returns only with an error.
+fn start_again() -> Result<()> {
+    const FAILED: &str = "cannot start again as a standby; start the broker yourself";
+    let mut words = std::env::args_os();
+    let mut command = Command::new(std::env::current_exe().context(FAILED)?);
+    command.arg0(words.next().unwrap_or_default()).args(words);
+    Err(command.exec()).context(FAILED)
 }
 
 /// To the hard limit, as a JVM does: the soft one is often 1,024, for the sake of `select`.
