@@ -24,11 +24,11 @@ WATCHED_MAX = 100
 
 
 class Reader:
-    """Reads some partitions of the mirror. Without fetch sessions, a reader of all would be the main load."""
+    """Reads some partitions of one side. Without fetch sessions, a reader of all would be the main load."""
 
-    def __init__(self, cluster: Any, partitions: int) -> None:
+    def __init__(self, cluster: Any, partitions: list[int]) -> None:
         self.cluster, self.stopping = cluster, threading.Event()
-        self.watched = [TopicPartition(TOPIC, number, COMMITS) for number in random.sample(range(partitions), min(partitions, WATCHED_MAX))]
+        self.watched = [TopicPartition(TOPIC, number, COMMITS) for number in partitions]
         # The time at which each record was sent, and at which it has arrived here.
         self.times: list[tuple[float, float]] = []
 
@@ -44,6 +44,17 @@ class Reader:
         with contextlib.closing(Consumer(source.kafka | {"group.id": "unused"})) as consumer:
             ends = consumer.offsets_for_times([TopicPartition(TOPIC, of.partition, -1) for of in self.watched], DEADLINE_S)
         return sum(end.offset - COMMITS for end in ends)
+
+    def lags(self, began: float, ended: float) -> list[float]:
+        return sorted(arrived - sent for sent, arrived in self.times if began <= sent <= ended)
+
+
+def p99(lags: list[float]) -> float:
+    return lags[len(lags) * 99 // 100]
+
+
+def figures(lags: list[float]) -> str:
+    return f"{statistics.median(lags):.2f} s, {p99(lags):.2f} s, {lags[-1]:.2f} s"
 
 
 def fill(source: Any, partitions: int) -> None:
@@ -71,16 +82,17 @@ def offset_lags(source: Any, target: Any, partitions: int, watch_s: int) -> Iter
 
 
 def row(sizes: argparse.Namespace) -> Iterator[Line]:
-    with kafka() as source, running(1, ALLOW) as target, ThreadPoolExecutor(1) as pool:
+    with kafka() as source, running(1, ALLOW) as target, ThreadPoolExecutor(2) as pool:
         fill(source, sizes.partitions)
         link = Link(target, "old", kafka_spec(source)).put()
         link.await_status("the first copy", lambda status: status["copied"] == COMMITS * sizes.partitions)
-        reader = Reader(target, sizes.partitions)
-        reading = pool.submit(reader.run)
+        watched = random.sample(range(sizes.partitions), min(sizes.partitions, WATCHED_MAX))
+        reader, at_source = Reader(target, watched), Reader(source, watched)
+        reading, reading_source = pool.submit(reader.run), pool.submit(at_source.run)
         try:
             with steady(kbench(source, "steady", "-topic", TOPIC, "-rate", sizes.record_rate)):
-                # The source's compiler warms up.
-                time.sleep(sizes.watch_s / 2)
+                # About 10 s after this load begins, Kafka itself falls up to 15 s behind, and then recovers.
+                time.sleep(sizes.watch_s * 1.5)
                 began = time.time()
                 offsets = list(offset_lags(source, target, sizes.partitions, sizes.watch_s))
                 ended = time.time()
@@ -88,11 +100,12 @@ def row(sizes: argparse.Namespace) -> Iterator[Line]:
             until("the last record", lambda: len(reader.times) >= written or reading.done())
         finally:
             reader.stopping.set()
+            at_source.stopping.set()
         reading.result()
+        reading_source.result()
     assert len(reader.times) == written, f"{len(reader.times)} of {written} records have arrived"
-    lags = sorted(arrived - sent for sent, arrived in reader.times if began <= sent <= ended)
-    p99 = lags[len(lags) * 99 // 100]
-    figure = f"{statistics.median(lags):.2f} s, {p99:.2f} s, {lags[-1]:.2f} s"
-    yield Line(f"Lag of {len(lags):,} records in {sizes.partitions:,} partitions: median, p99, greatest", figure, "p99 under 1 s", p99 < 1)
+    lags = reader.lags(began, ended)
+    yield Line(f"Lag of {len(lags):,} records in {sizes.partitions:,} partitions: median, p99, greatest", figures(lags), "p99 under 1 s", p99(lags) < 1)
+    yield Line("The same for a consumer of the source", figures(at_source.lags(began, ended)))
     figure = f"{statistics.median(offsets):.1f} s, {max(offsets):.1f} s"
     yield Line(f"Lag of {COMMITS} commits of all partitions: median, greatest", figure, "under 5 s", max(offsets) < 5)
