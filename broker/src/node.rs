@@ -211,6 +211,7 @@ impl Node {
         opening.join(metadata.clone(), mesh.alive());
 
         metrics::register(&telemetry, &metadata);
+        reconfigure::configure_background(metadata.background(), &config);
         if listeners.peer_tls().is_some() && !security.requires_tls() {
             tokio::spawn(peer_tls::require_when_told(
                 security,

@@ -17,6 +17,7 @@ use broker_config::Voter;
 use broker_peer::{Mesh, Service};
 use broker_raft::{Bootstrap, Group, GroupId, Groups, Members, ProposeError, is_damage};
 use broker_runtime::clock::wall_ms;
+use broker_runtime::background::Background;
 use broker_runtime::cut::Barrier;
 use bytes::Bytes;
 use futures::future::BoxFuture;
@@ -107,6 +108,7 @@ struct Inner {
     unclean: UncleanElections,
     validator: std::sync::OnceLock<Validator>,
     barrier: Barrier,
+    background: Background,
     door: Door,
     at_cut: replica::AtCut,
 }
@@ -144,6 +146,7 @@ impl Handle {
             unclean: UncleanElections::default(),
             validator: std::sync::OnceLock::new(),
             barrier: Barrier::default(),
+            background: Background::default(),
             door: Door::default(),
             at_cut: replica::AtCut::default(),
         }))
@@ -207,6 +210,7 @@ impl Handle {
         let handle = Self(Arc::new(Inner {
             validator: std::sync::OnceLock::new(),
             barrier: groups.barrier().clone(),
+            background: Background::default(),
             door: Door::default(),
             at_cut,
             this: mesh.this_broker(),
@@ -456,6 +460,11 @@ impl Handle {
     /// The barrier that all logs of this broker pass.
     pub fn barrier(&self) -> &Barrier {
         &self.0.barrier
+    }
+
+    /// The budget that all background work of this broker shares.
+    pub fn background(&self) -> &Background {
+        &self.0.background
     }
 
     /// Admits and counts this broker's clients. A handover closes it.

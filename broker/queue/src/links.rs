@@ -7,6 +7,7 @@ use std::sync::mpsc::{SendError, Sender};
 use std::sync::{Arc, OnceLock, Weak};
 
 use broker_metadata as metadata;
+use broker_runtime::background::Background;
 use broker_runtime::cut::Barrier;
 use bytes::Bytes;
 use machine::metadata::command::{Command, Reply as Submitted};
@@ -86,6 +87,7 @@ pub(crate) struct Links {
     synced: Notify,
     /// `None` in a handle without hosts.
     metadata: Option<metadata::Handle>,
+    background: Background,
     runtime: Option<runtime::Handle>,
     drivers: OnceLock<Vec<Sender<Input>>>,
     /// Index of the newest image that each has in its inbox, or has had.
@@ -124,6 +126,9 @@ impl Links {
             synced: Notify::new(),
             told: (0..config.drivers.max(1)).map(|_| 0.into()).collect(),
             config,
+            background: (metadata.as_ref().map(metadata::Handle::background))
+                .cloned()
+                .unwrap_or_default(),
             metadata,
             runtime: runtime::Handle::try_current().ok(),
             drivers: OnceLock::new(),
@@ -217,6 +222,11 @@ impl Links {
     pub(super) fn barrier(&self) -> Barrier {
         let barrier = self.metadata.as_ref().map(metadata::Handle::barrier);
         barrier.cloned().unwrap_or_default()
+    }
+
+    /// Limits nothing in a handle without hosts.
+    pub(super) fn background(&self) -> &Background {
+        &self.background
     }
 
     pub(super) fn owners(&self) -> &Owners {

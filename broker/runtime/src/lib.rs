@@ -1,6 +1,8 @@
-//! Process-wide services of a broker: clocks, the barrier of backups, disk figures, memory trimming, metrics and log levels.
+//! Process-wide services of a broker: clocks, the barrier of backups, the budget of background work,
+//! disk figures, memory trimming, metrics and log levels.
 #![deny(unsafe_code)]
 
+pub mod background;
 pub mod clock;
 pub mod cut;
 #[cfg(any(test, feature = "testing"))]

@@ -16,6 +16,7 @@ use prometheus_client::metrics::gauge::ConstGauge;
 pub(super) fn register(telemetry: &Telemetry, metadata: &metadata::Handle) {
     let place = Place(metadata.clone());
     telemetry.register_named(|registry| registry.register_collector(Box::new(place)));
+    metadata.background().register(telemetry);
 }
 
 struct Place(metadata::Handle);

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use broker_kafka as kafka;
 use broker_partition as partition;
+use broker_runtime::background::Background;
 use machine::metadata::image::{ConfigResource, Image};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
@@ -17,6 +18,7 @@ pub(super) struct Reconfigured {
     pub(super) config: Arc<Config>,
     pub(super) kafka: Arc<kafka::Front>,
     pub(super) partitions: partition::Tuner,
+    pub(super) background: Background,
 }
 
 impl Reconfigured {
@@ -52,9 +54,14 @@ impl Reconfigured {
     fn apply(&self, image: &Image) {
         let now = as_changed(&self.config, image);
         self.kafka.reconfigure(&now);
+        configure_background(&self.background, &now);
         if let Err(error) = self.partitions.tune(&partition::Config::of(&now)) {
             tracing::error!(%error, "a thread that compacts logs cannot be started");
         }
         tracing::info!("configuration changed at run time");
     }
+}
+
+pub(super) fn configure_background(background: &Background, config: &Config) {
+    background.enable(config.is_set_or_absent("millrace.background.yield"));
 }

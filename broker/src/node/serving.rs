@@ -213,6 +213,7 @@ impl Serving {
             config: Arc::clone(&config),
             kafka: Arc::clone(&kafka),
             partitions: partitions.tuner(),
+            background: metadata.background().clone(),
         };
         fronts.spawn(changes.follow(metadata.watch(), stop.clone()));
         let amqp = telemetry.register_named(|registry| {

@@ -1,0 +1,196 @@
+//! Decides the rate of background work from the latency of live traffic. Pure: times count from any fixed instant.
+//!
+//! A window is slow if its highest latency is well above the baseline, which is that figure without background work.
+//! A slow window cuts the rate, and any other window raises it.
+//!
+//! At the lowest rate the latency counts as the baseline again. So a cause other than background work slows that work only briefly.
+
+use std::time::Duration;
+
+use super::Kind;
+
+const WINDOW: Duration = Duration::from_millis(100);
+/// Without an answer to live traffic for this long, the broker is idle.
+const IDLE_AFTER: Duration = Duration::from_secs(1);
+/// Bytes each second.
+pub(super) const RATE_MIN: f64 = (4 << 20) as f64;
+/// The rate at which work begins beside live traffic.
+pub(super) const RATE_START: f64 = (64 << 20) as f64;
+const CUT: f64 = 0.7;
+const RAISE: f64 = 1.1;
+/// A window is slow above `baseline * TOLERANCE + SLACK`.
+const TOLERANCE: f64 = 1.25;
+const SLACK: Duration = Duration::from_millis(1);
+/// The weight of one window in the baseline.
+const BASELINE_WEIGHT: f64 = 0.1;
+/// The time over which the rates of writes and of background work are averaged.
+const AVERAGE_SECONDS: f64 = 0.5;
+/// The longest pause. Clients and peers wait much longer for an answer.
+const PAUSE_MAX: Duration = Duration::from_millis(500);
+/// Timers are coarser than this, so a shorter pause is left to a later step.
+const PAUSE_MIN: Duration = Duration::from_millis(2);
+/// After this time without a pause, a backlog is compared with its new size.
+const LOWEST_EXPIRES: Duration = Duration::from_secs(10);
+
+/// The live traffic of one window.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Live {
+    /// The highest latency. `None` without an answer.
+    pub(super) worst: Option<Duration>,
+    pub(super) written_bytes: u64,
+}
+
+#[derive(Debug)]
+pub(super) struct Control {
+    rate: f64,
+    baseline: Option<Duration>,
+    window_start: Duration,
+    /// Bytes of background work in the open window.
+    taken_bytes: u64,
+    /// Averages in bytes each second.
+    taken_rate: f64,
+    write_rate: f64,
+    /// The end of the last window with live traffic. `None` while the broker is idle.
+    live_at: Option<Duration>,
+    /// When the steps so far are paid for at `rate`.
+    paid_at: Duration,
+    #[cfg(any(test, feature = "testing"))]
+    pinned: bool,
+}
+
+impl Default for Control {
+    fn default() -> Self {
+        Self {
+            rate: RATE_START,
+            baseline: None,
+            window_start: Duration::ZERO,
+            taken_bytes: 0,
+            taken_rate: 0.0,
+            write_rate: 0.0,
+            live_at: None,
+            paid_at: Duration::ZERO,
+            #[cfg(any(test, feature = "testing"))]
+            pinned: false,
+        }
+    }
+}
+
+impl Control {
+    pub(super) fn window_end(&self) -> Duration {
+        self.window_start + WINDOW
+    }
+
+    pub(super) fn limit(&self) -> Option<u64> {
+        self.live_at.map(|_| self.rate as u64)
+    }
+
+    /// Ends the open window. `now` is at or after [`Self::window_end`].
+    pub(super) fn close_window(&mut self, live: Live, now: Duration) {
+        let length = now.saturating_sub(self.window_start).max(WINDOW);
+        let seconds = length.as_secs_f64();
+        let weight = (seconds / AVERAGE_SECONDS).min(1.0);
+        let taken = std::mem::take(&mut self.taken_bytes) as f64 / seconds;
+        self.taken_rate += (taken - self.taken_rate) * weight;
+        self.write_rate += (live.written_bytes as f64 / seconds - self.write_rate) * weight;
+        #[cfg(any(test, feature = "testing"))]
+        if self.pinned {
+            self.window_start = now;
+            return;
+        }
+        // An answer closes a window that is overdue. So the answers of a long window are from its start or its end.
+        if live.worst.is_some() {
+            self.live_at = Some(self.window_start + WINDOW);
+        }
+        self.live_at = self.live_at.filter(|at| now < *at + IDLE_AFTER);
+        self.window_start = now;
+
+        let used = taken.max(self.taken_rate);
+        let is_background_negligible = used <= RATE_MIN || self.rate <= RATE_MIN;
+        let is_slow = live
+            .worst
+            .is_some_and(|worst| self.judge(worst, is_background_negligible));
+        self.rate = if is_slow && (used > RATE_MIN || self.rate < RATE_START) {
+            (self.rate.min(used.max(RATE_MIN)) * CUT).max(RATE_MIN)
+        } else {
+            // An unused rate does not grow, because nothing has shown that it is harmless.
+            let ceiling = (2.0 * used).max(RATE_START);
+            if self.live_at.is_some() {
+                (self.rate * RAISE).min(ceiling)
+            } else {
+                ceiling
+            }
+        };
+    }
+
+    /// Whether a window with this highest latency is slow. Also learns the baseline.
+    fn judge(&mut self, worst: Duration, is_background_negligible: bool) -> bool {
+        let Some(baseline) = self.baseline else {
+            self.baseline = is_background_negligible.then_some(worst);
+            return !is_background_negligible && worst > SLACK;
+        };
+        if is_background_negligible || worst < baseline / 2 {
+            // One stall must not raise the baseline by much.
+            let sample = worst.min(baseline * 3 + SLACK);
+            self.baseline =
+                Some(baseline.mul_f64(1.0 - BASELINE_WEIGHT) + sample.mul_f64(BASELINE_WEIGHT));
+        }
+        worst > baseline.mul_f64(TOLERANCE) + SLACK
+    }
+
+    /// Counts a step that took `worked`, and returns the pause after it.
+    pub(super) fn take(
+        &mut self,
+        kind: Kind,
+        bytes: u64,
+        worked: Duration,
+        now: Duration,
+    ) -> Duration {
+        self.taken_bytes += bytes;
+        if self.live_at.is_none() {
+            return Duration::ZERO;
+        }
+        let time_at = |rate: f64| Duration::from_secs_f64((bytes as f64 / rate).min(60.0));
+        let began = now.saturating_sub(worked.min(time_at(self.rate)));
+        self.paid_at = (self.paid_at.max(began) + time_at(self.rate)).min(now + PAUSE_MAX);
+        let shared = self.paid_at.saturating_sub(now);
+        let guaranteed = time_at(self.guaranteed_rate(kind)).saturating_sub(worked);
+        if shared < PAUSE_MIN {
+            return Duration::ZERO;
+        }
+        shared.min(guaranteed)
+    }
+
+    /// The rate below which no pacer is held. Work that follows the writes must be faster than they are, or it would never end.
+    fn guaranteed_rate(&self, kind: Kind) -> f64 {
+        let times_the_writes = match kind {
+            Kind::Scrub | Kind::Link => 0.0,
+            Kind::CatchUp | Kind::Drain | Kind::Rebalance | Kind::Upload => 2.0,
+            // Compaction reads new records twice, and old ones again.
+            Kind::Compaction => 4.0,
+        };
+        RATE_MIN + times_the_writes * self.write_rate
+    }
+
+    #[cfg(any(test, feature = "testing"))]
+    pub(super) fn pin_lowest(&mut self) {
+        self.pinned = true;
+        self.rate = RATE_MIN;
+        self.live_at = Some(self.window_start);
+    }
+}
+
+/// Whether `backlog` is below its size at the last pause. `lowest` keeps that size and its time.
+pub(super) fn gains(lowest: &mut Option<(u64, Duration)>, backlog: u64, now: Duration) -> bool {
+    match *lowest {
+        Some((size, at)) if now < at + LOWEST_EXPIRES => {
+            if backlog < size {
+                *lowest = Some((backlog, now));
+            }
+            backlog < size
+        }
+        _ => {
+            *lowest = Some((backlog, now));
+            false
+        }
+    }
+}
