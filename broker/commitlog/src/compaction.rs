@@ -91,6 +91,8 @@ pub struct Means<'a> {
     pub removes_markers: bool,
     /// Set by whoever wants it to end early.
     pub stop: &'a AtomicBool,
+    /// Gets the size of each batch that is read. It may wait, to slow the compaction down.
+    pub pace: &'a dyn Fn(usize),
 }
 
 /// A log that is to be compacted.
@@ -212,6 +214,7 @@ impl Compaction {
             let committed = self.committed(segment, means)?;
             let mut failed = Ok(());
             let walked = scan::batches(segment, from, |batch, _| {
+                (means.pace)(batch.bytes.len());
                 if means.stop.load(Ordering::Relaxed) || newest.is_full() {
                     return ControlFlow::Break(());
                 }

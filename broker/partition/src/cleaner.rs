@@ -1,6 +1,7 @@
 //! Threads that compact logs, the one with the largest new part first.
 
 use std::{
+    cell::RefCell,
     collections::{BTreeSet, HashSet},
     io,
     sync::{
@@ -9,6 +10,7 @@ use std::{
     },
 };
 
+use broker_runtime::background::{Background, Kind};
 use bytes::Bytes;
 use commitlog::{Codec, Means};
 use model::{TopicPartition, batch::Batch};
@@ -17,7 +19,10 @@ use parking_lot::{Condvar, Mutex};
 use super::{
     deflate,
     driver::{Job, Mailbox},
-    inflate, threads,
+    inflate,
+    space::Space,
+    steps::Steps,
+    threads,
 };
 
 /// A log to be compacted, and who wants to know.
@@ -27,6 +32,8 @@ pub(super) struct Pending {
     pub stop: Arc<AtomicBool>,
     pub mailbox: Mailbox,
     pub partition: TopicPartition,
+    /// A compaction does not pause while the disk is tight, because it frees space.
+    pub space: Space,
 }
 
 /// Cheap to clone. The threads end with the last clone, once they have done what they are at.
@@ -39,6 +46,7 @@ struct Owner(Arc<Queue>);
 struct Queue {
     state: Mutex<State>,
     filled: Condvar,
+    background: Background,
 }
 
 #[derive(Default)]
@@ -59,8 +67,15 @@ struct Payloads;
 
 impl Cleaner {
     /// `keys_bytes_max`: memory for keys of all threads together.
-    pub(super) fn start(threads: usize, keys_bytes_max: usize) -> io::Result<Self> {
-        let cleaner = Self(Arc::new(Owner(Arc::new(Queue::default()))));
+    pub(super) fn start(
+        threads: usize,
+        keys_bytes_max: usize,
+        background: Background,
+    ) -> io::Result<Self> {
+        let cleaner = Self(Arc::new(Owner(Arc::new(Queue {
+            background,
+            ..Queue::default()
+        }))));
         cleaner.resize(threads, keys_bytes_max)?;
         Ok(cleaner)
     }
@@ -102,6 +117,7 @@ impl Cleaner {
 
 impl Queue {
     fn work(&self, number: usize) {
+        let steps = RefCell::new(Steps::new(self.background.pacer(Kind::Compaction)));
         while let Some((pending, keys_bytes_max)) = self.next(number) {
             // One that was stopped while it waited touches nothing, and ends as every other does.
             let stopped = pending.stop.load(Ordering::Relaxed);
@@ -112,6 +128,10 @@ impl Queue {
                 aborted: &|range| pending.task.aborted.overlapping(range),
                 removes_markers: pending.task.removes_markers,
                 stop: &pending.stop,
+                pace: &|bytes| {
+                    let pause = steps.borrow_mut().after(bytes, pending.space.is_tight());
+                    std::thread::sleep(pause);
+                },
             };
             let outcome = if stopped {
                 Ok(None)

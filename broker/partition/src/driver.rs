@@ -90,6 +90,7 @@ pub(super) struct Context {
     pub cleaner: Cleaner,
     pub tuning: Arc<Tuning>,
     pub scrubber: Scrubber,
+    pub background: broker_runtime::background::Background,
     pub refetch: Refetch,
     pub space: Space,
     pub remote: Arc<Remote>,
@@ -228,6 +229,7 @@ impl Driver {
                     return;
                 }
                 hosted.context.space.count(batch.bytes.len());
+                hosted.context.background.wrote(batch.bytes.len());
                 if judged_in
                     .is_some_and(|epoch| epoch != hosted.local.machine().membership().leader_epoch)
                 {

@@ -42,6 +42,7 @@ mod roster;
 mod scrubber;
 mod settings;
 mod space;
+mod steps;
 mod strays;
 mod sync;
 #[cfg(test)]
@@ -54,6 +55,7 @@ use std::{collections::BTreeMap, path::PathBuf, sync::Arc};
 
 use broker_metadata as metadata;
 use broker_peer::{Mesh, Service};
+use broker_runtime::background::Kind;
 use broker_runtime::clock;
 use broker_runtime::telemetry::Telemetry;
 use commitlog::{Budget, Descriptors, FileSystem, Resources, Shutdown};
@@ -152,7 +154,11 @@ pub fn start(parts: Parts) -> std::io::Result<Partitions> {
     mesh.serve(Service::Replica, Arc::new(sessions.clone()));
     let tuner = Tuner {
         tuning,
-        cleaner: cleaner::Cleaner::start(config.cleaners, config.cleaner_keys_bytes_max)?,
+        cleaner: cleaner::Cleaner::start(
+            config.cleaners,
+            config.cleaner_keys_bytes_max,
+            metadata.background().clone(),
+        )?,
     };
     let lender = peers::Lender {
         this,
@@ -198,7 +204,12 @@ pub fn start(parts: Parts) -> std::io::Result<Partitions> {
         file_system,
         tuning: tuner.tuning.clone(),
         cleaner: tuner.cleaner.clone(),
-        scrubber: scrubber::Scrubber::start(config.scrub_bytes_per_second, metrics.clone())?,
+        scrubber: scrubber::Scrubber::start(
+            config.scrub_bytes_per_second,
+            metadata.background().pacer(Kind::Scrub),
+            metrics.clone(),
+        )?,
+        background: metadata.background().clone(),
         space,
         keeper: keeper.clone(),
         metrics,

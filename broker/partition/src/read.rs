@@ -62,6 +62,14 @@ impl ReadData {
         files + self.batches.iter().map(Bytes::len).sum::<usize>()
     }
 
+    /// The offset after the last batch.
+    pub fn next_offset(&self) -> Option<Offset> {
+        match self.batches.last() {
+            Some(run) => Some(headers_in(run).last()?.next_offset()),
+            None => Some(self.files.last()?.next_offset()),
+        }
+    }
+
     /// Drops the batches and their aborted transactions.
     pub fn clear(&mut self) {
         self.files.clear();

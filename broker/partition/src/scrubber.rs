@@ -11,6 +11,7 @@ use std::{
     time::{Duration, Instant},
 };
 
+use broker_runtime::background::Pacer;
 use commitlog::Scrub;
 use model::TopicPartition;
 use parking_lot::{Condvar, Mutex};
@@ -18,6 +19,7 @@ use parking_lot::{Condvar, Mutex};
 use super::{
     driver::{Job, Mailbox},
     metrics::Metrics,
+    steps::Steps,
     threads,
 };
 
@@ -54,11 +56,11 @@ struct State {
 }
 
 impl Scrubber {
-    pub(super) fn start(bytes_per_second: u64, metrics: Metrics) -> io::Result<Self> {
+    pub(super) fn start(bytes_per_second: u64, pacer: Pacer, metrics: Metrics) -> io::Result<Self> {
         let queue = Arc::new(Queue::default());
         let works = queue.clone();
         threads::spawn("log-scrubber".to_owned(), move || {
-            works.work(bytes_per_second.max(1), &metrics);
+            works.work(bytes_per_second.max(1), Steps::new(pacer), &metrics);
         })?;
         Ok(Self(Arc::new(Owner(queue))))
     }
@@ -72,7 +74,7 @@ impl Scrubber {
 }
 
 impl Queue {
-    fn work(&self, bytes_per_second: u64, metrics: &Metrics) {
+    fn work(&self, bytes_per_second: u64, mut steps: Steps, metrics: &Metrics) {
         // When what was read so far may have been read.
         let mut due = Instant::now();
         while let Some(pending) = self.next() {
@@ -82,7 +84,9 @@ impl Queue {
                 let cost = Duration::from_nanos(u64::try_from(nanos).unwrap_or(u64::MAX));
                 let now = Instant::now();
                 due = due.max(now) + cost.min(WAIT_MAX);
-                let goes_on = due - now < WAIT_MIN || self.wait_until(due);
+                let pause = steps.after(bytes, false);
+                due = due.max(now + pause);
+                let goes_on = (pause.is_zero() && due - now < WAIT_MIN) || self.wait_until(due);
                 goes_on && !pending.stop.load(Ordering::Relaxed)
             });
             pending.mailbox.send(Job::Scrubbed {

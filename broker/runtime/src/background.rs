@@ -18,7 +18,7 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use crate::clock;
-use control::{Control, Live};
+use control::{Control, Live, Progress};
 
 /// The size of a step while the budget is limited. A larger step delays live traffic for longer at a time.
 pub const STEP_BYTES: usize = 1 << 20;
@@ -75,8 +75,7 @@ struct State {
 pub struct Pacer {
     background: Background,
     kind: Kind,
-    /// When the last pause ended.
-    resumed: Option<Duration>,
+    progress: Option<Progress>,
     /// The backlog at the last pause of [`Self::after_gaining`], and the time of that pause.
     lowest: Option<(u64, Duration)>,
 }
@@ -152,7 +151,7 @@ impl Background {
         Pacer {
             background: self.clone(),
             kind,
-            resumed: None,
+            progress: None,
             lowest: None,
         }
     }
@@ -168,7 +167,7 @@ impl Background {
         self.0.state.lock().usage[kind as usize]
     }
 
-    /// Sets the budget as a second of slow answers beside background work does. It holds until [`Self::enable`] is false.
+    /// Holds the budget at its lowest rate, as slow live traffic does, until it is switched off.
     #[cfg(any(test, feature = "testing"))]
     pub fn pin_lowest(&self) {
         self.0.state.lock().control.pin_lowest();
@@ -238,13 +237,15 @@ impl Pacer {
         let (now, bytes) = (shared.elapsed(), bytes as u64);
         let mut state = shared.state.lock();
         shared.advance(&mut state, now);
-        let worked = now.saturating_sub(self.resumed.unwrap_or(now));
-        let due = state.control.take(self.kind, bytes, worked, now);
-        let pause = if may_pause { due } else { Duration::ZERO };
+        let mut pause = state
+            .control
+            .take(self.kind, bytes, &mut self.progress, now);
+        if !may_pause {
+            (pause, self.progress) = (Duration::ZERO, Some(Progress::at(now)));
+        }
         let usage = &mut state.usage[self.kind as usize];
         usage.bytes += bytes;
         usage.paused += pause;
-        self.resumed = Some(now + pause);
         pause
     }
 }

@@ -101,5 +101,6 @@ fn run(task: CompactionTask, mutation: Option<Mutation>) -> Result<Option<Compac
         },
         removes_markers: task.removes_markers,
         stop: &AtomicBool::new(false),
+        pace: &|_| (),
     })
 }

@@ -1,5 +1,6 @@
 //! The Kafka front of whole brokers, spoken to in frames: what every client relies on, by code.
 
+mod background;
 pub(crate) mod client;
 mod delayed;
 mod delete_records;

@@ -49,6 +49,7 @@ impl Rewrite<'_> {
         let committed = self.task.committed(segment, self.means)?;
         let mut failed = Ok(());
         let walked = scan::batches(segment, 0, |batch, _| {
+            (self.means.pace)(batch.bytes.len());
             if self.means.stop.load(Ordering::Relaxed) {
                 return ControlFlow::Break(());
             }

@@ -78,6 +78,7 @@ fn means(stop: &AtomicBool) -> Means<'_> {
         aborted: &|_| Ok(Vec::new()),
         removes_markers: true,
         stop,
+        pace: &|_| (),
     }
 }
 

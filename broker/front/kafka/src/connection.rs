@@ -231,6 +231,7 @@ impl Pipeline {
                 session,
                 request_bytes: 0,
                 share_sessions: Arc::default(),
+                catch_up: Arc::default(),
                 takes_files: false,
             },
             serving: FuturesOrdered::new(),

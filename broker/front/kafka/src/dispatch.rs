@@ -49,6 +49,7 @@ pub(crate) struct Client {
     /// Bytes of this request.
     pub(crate) request_bytes: usize,
     pub(crate) share_sessions: Arc<super::share::Opened>,
+    pub(crate) catch_up: Arc<super::fetch::CatchUp>,
     /// The connection has no TLS and keeps up with its replies, so they may have file ranges.
     pub(crate) takes_files: bool,
 }

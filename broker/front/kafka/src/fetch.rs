@@ -2,6 +2,7 @@
 //!
 //! Copies nothing: what the log hands out goes to the socket as it is, from memory or from the page cache.
 
+mod catch_up;
 mod nearby;
 mod poll;
 mod reading;
@@ -29,6 +30,7 @@ use super::directory;
 use super::dispatch::{Answer, Call, Serve};
 use super::session::Rights;
 
+pub(super) use self::catch_up::CatchUp;
 pub(super) use self::session::Sessions;
 
 const READ_COMMITTED: i8 = 1;
@@ -62,10 +64,17 @@ impl Serve for Request {
             .iter()
             .map(|wanted| usize::try_from(wanted.from.partition_max_bytes).unwrap_or_default());
         let by_quota = call.fetch_bytes_max();
+        let (resume_at, step_bytes) = call.client.catch_up.begin(begun.wanted.len());
+        if let Some(at) = resume_at {
+            tokio::select! {
+                () = tokio::time::sleep_until(at) => {}
+                () = front.stop.cancelled() => {}
+            }
+        }
+        let min_bytes = usize::try_from(self.min_bytes).unwrap_or_default();
         let terms = Terms {
-            min_bytes: usize::try_from(self.min_bytes)
-                .unwrap_or_default()
-                .min(by_quota),
+            min_bytes: min_bytes.min(by_quota),
+            step_bytes: step_bytes.max(min_bytes.saturating_mul(2)),
             max_bytes: usize::try_from(self.max_bytes)
                 .unwrap_or_default()
                 .min(front.limits.load().fetch_bytes_max)
@@ -96,6 +105,9 @@ impl Serve for Request {
         let (requests, replies) = (&front.requests, &front.replies);
         let (mut polled, claim) =
             poll::poll(watched, terms, readers, requests, replies, stop).await;
+        let behind_bytes = polled.iter().map(Watched::behind_bytes).sum();
+        let background = front.metadata.background();
+        call.client.catch_up.end(background, behind_bytes);
         if polled.iter().any(Watched::is_beyond) {
             let leadership = front.metadata.leadership().await;
             polled.iter_mut().for_each(|w| w.confirm(&leadership));

@@ -41,6 +41,7 @@ impl Serve for Request {
     const CONCURRENT: bool = true;
 
     async fn serve(self, call: Call) -> Answer<Response> {
+        let arrived = tokio::time::Instant::now();
         let acks = match self.acks {
             0 => Ok(Acks::None),
             1 => Ok(Acks::Leader),
@@ -103,6 +104,7 @@ impl Serve for Request {
         });
         let responses = join_all(topics).await;
         drop(verified);
+        call.front.metadata.background().answered(arrived);
         if self.acks == 0 {
             let failed = responses
                 .iter()

@@ -61,6 +61,7 @@ impl Hosted {
                     stop,
                     mailbox: self.shared.mailbox.clone(),
                     partition: self.partition,
+                    space: self.context.space.clone(),
                 });
             }
             Err(error) => self.not_compacted(&error),

@@ -208,6 +208,13 @@ impl Hosted {
         done: oneshot::Sender<bool>,
     ) {
         let truncates = !matches!(answer, Answer::Records { .. });
+        // A replica that catches up copies old records, which no reader has to keep up with.
+        if let Answer::Records { batches, .. } = &answer
+            && (self.local.machine().membership().in_sync).contains(&self.context.this)
+        {
+            let bytes = batches.iter().map(|run| run.len()).sum();
+            self.context.background.wrote(bytes);
+        }
         if truncates {
             // It reads what is to be cut.
             self.compacting.stop();

@@ -40,6 +40,15 @@ pub(super) struct Live {
     pub(super) written_bytes: u64,
 }
 
+/// How far one pacer has come.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Progress {
+    /// When its last pause ended.
+    resumed: Duration,
+    /// When its steps so far are paid for at its guaranteed rate.
+    due: Duration,
+}
+
 #[derive(Debug)]
 pub(super) struct Control {
     rate: f64,
@@ -56,6 +65,15 @@ pub(super) struct Control {
     paid_at: Duration,
     #[cfg(any(test, feature = "testing"))]
     pinned: bool,
+}
+
+impl Progress {
+    pub(super) fn at(now: Duration) -> Self {
+        Self {
+            resumed: now,
+            due: now,
+        }
+    }
 }
 
 impl Default for Control {
@@ -137,27 +155,35 @@ impl Control {
         worst > baseline.mul_f64(TOLERANCE) + SLACK
     }
 
-    /// Counts a step that took `worked`, and returns the pause after it.
+    /// Counts a step that ends now, and returns the pause after it. `progress` is that of the step's pacer.
     pub(super) fn take(
         &mut self,
         kind: Kind,
         bytes: u64,
-        worked: Duration,
+        progress: &mut Option<Progress>,
         now: Duration,
     ) -> Duration {
         self.taken_bytes += bytes;
+        let last = progress.unwrap_or_else(|| Progress::at(now));
         if self.live_at.is_none() {
+            *progress = Some(Progress::at(now));
             return Duration::ZERO;
         }
         let time_at = |rate: f64| Duration::from_secs_f64((bytes as f64 / rate).min(60.0));
-        let began = now.saturating_sub(worked.min(time_at(self.rate)));
-        self.paid_at = (self.paid_at.max(began) + time_at(self.rate)).min(now + PAUSE_MAX);
-        let shared = self.paid_at.saturating_sub(now);
-        let guaranteed = time_at(self.guaranteed_rate(kind)).saturating_sub(worked);
-        if shared < PAUSE_MIN {
-            return Duration::ZERO;
-        }
-        shared.min(guaranteed)
+        // The time that the step itself took counts towards both rates.
+        let cost = time_at(self.rate);
+        let began = last.resumed.min(now).max(now.saturating_sub(cost));
+        self.paid_at = (self.paid_at.max(began) + cost).min(now + PAUSE_MAX);
+        let cost = time_at(self.guaranteed_rate(kind));
+        let due = last.due.max(now.saturating_sub(cost + PAUSE_MIN)) + cost;
+        let pause = Some(self.paid_at.min(due).saturating_sub(now))
+            .filter(|pause| *pause >= PAUSE_MIN)
+            .unwrap_or_default();
+        *progress = Some(Progress {
+            resumed: now + pause,
+            due: due.min(now + pause.max(PAUSE_MIN)),
+        });
+        pause
     }
 
     /// The rate below which no pacer is held. Work that follows the writes must be faster than they are, or it would never end.

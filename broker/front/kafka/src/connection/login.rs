@@ -61,6 +61,7 @@ pub(super) async fn first(
                     session: session.clone(),
                     request_bytes: 0,
                     share_sessions: Arc::default(),
+                    catch_up: Arc::default(),
                     takes_files: false,
                 };
                 let served = dispatch::decode(header, body)?

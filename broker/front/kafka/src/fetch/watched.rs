@@ -20,6 +20,8 @@ pub(super) struct Terms {
     pub(super) min_bytes: usize,
     /// Exceeded only by the first batch.
     pub(super) max_bytes: usize,
+    /// The most that is read of one partition, except for its first batch. It is finite while the consumer is paced.
+    pub(super) step_bytes: usize,
     pub(super) patience: Duration,
     pub(super) limit: Limit,
     /// Batches may stay in the page cache until they are sent.
@@ -47,6 +49,8 @@ pub(super) struct Watched {
     replica: Option<(Handle, watch::Receiver<Progress>)>,
     reads: Arc<ClientReads>,
     read: Read,
+    /// The last read was not from the cache of the newest batches, and ended more than one such read before the readable end.
+    is_behind: bool,
     pub(super) outcome: Result<ReadData, Failed>,
 }
 
@@ -86,6 +90,7 @@ impl Watched {
             replica,
             reads: front.reads.clone(),
             read,
+            is_behind: false,
             outcome,
         }
     }
@@ -107,6 +112,11 @@ impl Watched {
             Ok(data) => data.size_bytes(),
             Err(_) => 0,
         }
+    }
+
+    /// Bytes read, if they are old records.
+    pub(super) fn behind_bytes(&self) -> usize {
+        if self.is_behind { self.bytes() } else { 0 }
     }
 
     /// The client wants no more of it, but for a first batch that is larger.
@@ -159,7 +169,7 @@ impl Watched {
             self.show_status(terms.limit);
             return true;
         }
-        let max_bytes = self.read.max_bytes.min(room);
+        let max_bytes = self.read.max_bytes.min(room).min(terms.step_bytes);
         let asked = Read {
             max_bytes,
             limit: terms.limit,
@@ -180,6 +190,8 @@ impl Watched {
             self.show_status(terms.limit);
             return true;
         }
+        self.is_behind = matches!(source, Source::Disk)
+            && read.as_ref().is_ok_and(|data| is_behind(data, &asked));
         self.outcome = read.map_err(|error| Failed {
             code: error_code::read(&error),
             leader: match error {
@@ -221,6 +233,16 @@ impl Watched {
             data.clear();
         }
     }
+}
+
+/// Whether more records follow than this read has returned.
+fn is_behind(data: &ReadData, asked: &Read) -> bool {
+    let end = match asked.limit {
+        Limit::LastStable => data.last_stable_offset,
+        _ => data.high_watermark,
+    };
+    data.next_offset()
+        .is_some_and(|next| end.0 - next.0 > next.0 - asked.offset.0)
 }
 
 /// -1 states nothing.

@@ -179,6 +179,7 @@ fn batches_that_were_read_before_a_compaction_are_not_served() {
         aborted: &|_| Ok(Vec::new()),
         removes_markers: true,
         stop: &AtomicBool::new(false),
+        pace: &|_| (),
     };
     let task = f.log.begin_compaction(Offset(BATCHES), 2000).unwrap();
     let done = task.unwrap().run(&means).unwrap().unwrap();
