@@ -4,6 +4,7 @@ use model::archive::{LogKey, ObjectName};
 use tokio::time::Instant;
 use uuid::Uuid;
 
+use crate::pauses::{self, Pauses};
 use crate::upload::{DEADLINE_MS, Upload, cancelled};
 use crate::{Chunk, Error, Parcel, Piece, Timeline};
 
@@ -17,6 +18,7 @@ pub struct Parcels {
     finished: Vec<Parcel>,
     open: Option<(Upload, Vec<Piece>)>,
     broken: Option<Error>,
+    pauses: Option<Pauses>,
 }
 
 impl Parcels {
@@ -27,14 +29,22 @@ impl Parcels {
             finished: Vec::new(),
             open: None,
             broken: None,
+            pauses: None,
         }
+    }
+
+    pub fn with_pauses(mut self, pauses: Pauses) -> Self {
+        self.pauses = Some(pauses);
+        self
     }
 
     /// A chunk without bytes leaves no piece.
     pub async fn put(&mut self, log: LogKey, chunk: Chunk) -> Result<(), Error> {
         if self.broken.is_none() && !chunk.bytes.is_empty() {
+            let bytes = chunk.bytes.len();
             self.broken = Some(cancelled());
             self.broken = self.append(log, chunk).await.err();
+            pauses::after(self.pauses.as_ref(), bytes).await;
         }
         self.broken.clone().map_or(Ok(()), Err)
     }

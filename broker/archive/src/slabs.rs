@@ -5,6 +5,7 @@ use model::archive::{ManifestRef, ObjectName};
 use parking_lot::Mutex;
 use uuid::Uuid;
 
+use crate::pauses::{self, Pauses};
 use crate::store::path_of;
 use crate::upload::{DEADLINE_MS, Upload};
 use crate::{Block, Chunk, Error, Footer, Manifest, Slab, Timeline, frame};
@@ -18,6 +19,7 @@ pub struct Slabs {
     timeline: Timeline,
     begun_ms: i64,
     deadlines: Mutex<Deadlines>,
+    pauses: Option<Pauses>,
 }
 
 struct Deadlines {
@@ -29,6 +31,7 @@ struct Deadlines {
 pub struct SlabWriter {
     upload: Upload,
     blocks: Vec<Block>,
+    pauses: Option<Pauses>,
 }
 
 impl Slabs {
@@ -41,7 +44,13 @@ impl Slabs {
             timeline,
             begun_ms: now_ms,
             deadlines,
+            pauses: None,
         }
+    }
+
+    pub fn with_pauses(mut self, pauses: Pauses) -> Self {
+        self.pauses = Some(pauses);
+        self
     }
 
     pub fn timeline(&self) -> Uuid {
@@ -53,6 +62,7 @@ impl Slabs {
         SlabWriter {
             upload: Upload::new(bucket, self.name()),
             blocks: Vec::new(),
+            pauses: self.pauses.clone(),
         }
     }
 
@@ -117,6 +127,7 @@ impl SlabWriter {
             max_time_ms: chunk.max_time_ms,
             extent,
         });
+        pauses::after(self.pauses.as_ref(), chunk.bytes.len()).await;
         Ok(())
     }
 
@@ -127,7 +138,7 @@ impl SlabWriter {
 
     /// A slab needs at least one chunk, from which it has its range.
     pub async fn finish(self, epoch: i64, extra: Bytes) -> Result<Slab, Error> {
-        let Self { mut upload, blocks } = self;
+        let (mut upload, blocks) = (self.upload, self.blocks);
         let (Some(first), Some(last)) = (blocks.first(), blocks.last()) else {
             return Err(Error::new("a slab has no chunk: report this as a bug"));
         };

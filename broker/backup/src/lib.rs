@@ -22,6 +22,7 @@ pub mod restore;
 mod settings;
 mod source;
 mod status;
+mod yielding;
 
 use std::sync::Arc;
 
@@ -128,9 +129,9 @@ impl Backups {
             groups.keep_entries(0);
         }
         let tiers = Tiers::new(roster.clone(), stores.clone());
-        let (remote, replicas) = (Arc::clone(roster.remote()), roster.clone());
+        let replicas = roster.clone();
         let sources = move || Sources::new(&groups, &roster, &queues, &stores);
-        let participant = Participant::start(&backups, store.clone(), remote, Box::new(sources));
+        let participant = Participant::start(&backups, store.clone(), &replicas, Box::new(sources));
         let controller = Controller {
             backups: backups.clone(),
             store,

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use archive::{Store, Timeline};
+use archive::{Parcels, Store, Timeline};
 use broker_partition::Roster;
 use broker_partition::tier::Remote;
 use broker_peer::Encode;
@@ -18,11 +18,11 @@ use tokio::time::{Instant, sleep, timeout};
 use tokio_util::task::AbortOnDropHandle;
 use uuid::Uuid;
 
-use crate::Backups;
 use crate::consolidator::{Backlog, Consolidator};
 use crate::protocol::{Noted, Outcome, POLL_WAIT, Postcard, Progress, Question, Uploaded};
 use crate::source::partitions::Tiers;
 use crate::source::{self, Sources, Task};
+use crate::{Backups, yielding};
 
 /// An attempt ends when the controller has not asked about it for this long.
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(300);
@@ -40,6 +40,7 @@ pub(crate) struct Participant {
     backups: Backups,
     store: Store,
     remote: Arc<Remote>,
+    roster: Roster,
     consolidator: Consolidator,
     state: Mutex<State>,
     counts: Arc<Counts>,
@@ -102,14 +103,15 @@ impl Participant {
     pub(crate) fn start(
         backups: &Backups,
         store: Store,
-        remote: Arc<Remote>,
+        roster: &Roster,
         new_sources: NewSources,
     ) -> Arc<Self> {
         let participant = Arc::new(Self {
             backups: backups.clone(),
             consolidator: Consolidator::new(backups.metadata.clone(), store.clone()),
             store,
-            remote,
+            remote: Arc::clone(roster.remote()),
+            roster: roster.clone(),
             state: Mutex::new(State {
                 new_sources: Some(new_sources),
                 sources: None,
@@ -289,8 +291,9 @@ impl Participant {
         let attempt = state.attempt(id)?;
         let (cut, sources) = (attempt.cut, Arc::clone(&attempt.sources));
         let (done, result) = watch::channel(None);
+        let parcels = to.parcels(now_ms).with_pauses(self.pauses());
         let task = tokio::spawn(async move {
-            let uploaded = upload(&sources, cut, &to, now_ms, &tasks).await;
+            let uploaded = upload(&sources, cut, parcels, &tasks).await;
             let failed = |error: archive::Error| Progress::Failed(error.to_string());
             done.send_replace(Some(uploaded.map_or_else(failed, Progress::Done)));
         });
@@ -299,6 +302,15 @@ impl Participant {
             _task: AbortOnDropHandle::new(task),
         });
         Some(())
+    }
+
+    /// A point's upload pauses only in the first half of an interval, so that the next point is on time.
+    fn pauses(&self) -> archive::Pauses {
+        let schedule = self.backups.settings.schedule.as_ref();
+        let patience = schedule.map_or(Duration::ZERO, |of| of.interval / 2);
+        let (began, roster) = (Instant::now(), self.roster.clone());
+        let is_urgent = move || began.elapsed() >= patience || roster.is_disk_tight();
+        yielding::pauses(self.backups.metadata.background(), is_urgent)
     }
 
     async fn poll(&self, id: Uuid) -> Option<Progress> {
@@ -342,11 +354,9 @@ impl Participant {
 async fn upload(
     sources: &Sources,
     cut: u64,
-    timeline: &Timeline,
-    now_ms: i64,
+    mut parcels: Parcels,
     tasks: &[Task],
 ) -> Result<Uploaded, archive::Error> {
-    let mut parcels = timeline.parcels(now_ms);
     let mut uploaded = Uploaded::default();
     let mut failed = std::collections::BTreeSet::new();
     for task in tasks {

@@ -7,8 +7,8 @@ mod excerpt;
 mod followed;
 mod restoration;
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, AtomicU64, AtomicUsize, Ordering};
+use std::sync::{Arc, OnceLock};
 
 use machine::metadata::tier::Tier;
 use model::{Epoch, Offset, TopicPartition};
@@ -20,6 +20,7 @@ pub use self::followed::Followed;
 pub use self::restoration::Restoration;
 use crate::driver::{Job, Mailbox};
 use crate::handle::Shared;
+use crate::space::Space;
 use crate::tuning::Tuning;
 use crate::{Handle, Role, Roster};
 
@@ -62,6 +63,7 @@ pub(crate) struct Host {
     pub(crate) tuning: Arc<Tuning>,
     /// The number of [`Backup`]s.
     backups: AtomicUsize,
+    space: OnceLock<Space>,
 }
 
 /// What a backup and the driver share of one replica.
@@ -124,6 +126,11 @@ impl Backup {
 }
 
 impl Roster {
+    /// Whether producers will soon be refused for lack of disk space.
+    pub fn is_disk_tight(&self) -> bool {
+        self.backup().space.get().is_some_and(Space::is_tight)
+    }
+
     /// The log of a partition that this broker leads. Without a [`Backup`], retention waits for no point.
     pub fn excerpt(&self, partition: TopicPartition) -> Option<Excerpt> {
         let replica = self.get(partition)?;
@@ -149,7 +156,12 @@ impl Host {
             drivers,
             tuning,
             backups: AtomicUsize::new(0),
+            space: OnceLock::new(),
         }
+    }
+
+    pub(crate) fn watch(&self, space: &Space) {
+        self.space.get_or_init(|| space.clone());
     }
 
     pub(crate) fn is_on(&self) -> bool {

@@ -149,7 +149,10 @@ pub fn start(parts: Parts) -> std::io::Result<Partitions> {
     metrics.register(&telemetry, &roster, &metadata, directory.clone());
     let this = mesh.this_broker();
     let alive = mesh.alive();
-    let throttles = Arc::new(peers::Throttles::new(config.throttle_window_seconds));
+    let throttles = Arc::new(peers::Throttles::new(
+        config.throttle_window_seconds,
+        metadata.background(),
+    ));
     let sessions = peers::Sessions::new(this, &config, roster.clone(), throttles.clone());
     mesh.serve(Service::Replica, Arc::new(sessions.clone()));
     let tuner = Tuner {
@@ -167,6 +170,7 @@ pub fn start(parts: Parts) -> std::io::Result<Partitions> {
     mesh.serve(Service::Refetch, Arc::new(lender));
     log_ends::serve(&mesh, roster.clone());
     let space = space::Space::watch(directory.clone(), config.disk_free_bytes_min, &telemetry);
+    roster.backup().watch(&space);
     let logs = directory.join(PARTITIONS);
     std::fs::create_dir_all(&logs)?;
     let file_system = Arc::new(FileSystem::holding(&logs)?);

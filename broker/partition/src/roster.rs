@@ -318,9 +318,9 @@ impl Follower {
                 in_sync: agreed.isr.clone(),
                 eligible: agreed.reserves(),
             },
-            settings: match agreed.moved_for {
-                Some(_) => Arc::new(settings.during_move(agreed)),
-                None => settings.clone(),
+            settings: match agreed.moved_for.is_some() || agreed.is_moving() {
+                true => Arc::new(settings.during_move(agreed)),
+                false => settings.clone(),
             },
         };
         self.tell(partition, job);

@@ -17,8 +17,10 @@ pub(super) struct Settings {
     topic: topic::Settings,
     /// See [`Delay`].
     due_up_to_ms: Option<i64>,
-    /// The replicas that the controller is adding. Such settings are those of one partition.
+    /// The replicas that a move is adding. Such settings are those of one partition.
     adding: Vec<BrokerId>,
+    is_moved_by_controller: bool,
+    is_under_replicated: bool,
     /// See [`Partition::in_sync_max`].
     in_sync_max: usize,
     /// See [`crate::Handle::retention_due`].
@@ -34,9 +36,17 @@ pub(super) struct MirrorPhase {
     pub(super) own_producers_from: Option<i64>,
 }
 
-/// Which rate holds for the copying to a replica that is not in sync.
+/// What slows the copying to a replica that is not in sync.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Limit {
+pub(super) struct Limit {
+    pub(super) rate: Option<Rate>,
+    /// The copy is background work. One that restores durability is not.
+    pub(super) yields: bool,
+}
+
+/// Which rate holds for that copying.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Rate {
     /// The topic's configs name the replica.
     Configured,
     /// The controller is adding the replica.
@@ -52,6 +62,8 @@ impl Settings {
             topic,
             due_up_to_ms,
             adding: Vec::new(),
+            is_moved_by_controller: false,
+            is_under_replicated: false,
             in_sync_max: usize::MAX,
             is_retention_guarded: false,
             mirror: None,
@@ -69,11 +81,16 @@ impl Settings {
         self.topic.delete && self.mirror.as_ref().is_none_or(is_promoted)
     }
 
-    /// The settings of a partition that the controller is moving.
+    /// The settings of a partition that the controller or a client is moving.
     pub(super) fn during_move(&self, partition: &Partition) -> Self {
         Self {
             adding: partition.adding.clone(),
-            in_sync_max: partition.in_sync_max(),
+            is_moved_by_controller: partition.moved_for.is_some(),
+            is_under_replicated: partition.is_under_replicated(),
+            in_sync_max: match partition.moved_for {
+                Some(_) => partition.in_sync_max(),
+                None => self.in_sync_max,
+            },
             ..self.clone()
         }
     }
@@ -123,10 +140,13 @@ impl Settings {
     }
 
     fn limit(&self, follower: BrokerId, is_named: bool) -> Option<Limit> {
-        match self.adding.contains(&follower) {
-            true => Some(Limit::Move),
-            false => is_named.then_some(Limit::Configured),
-        }
+        let is_new = self.adding.contains(&follower);
+        let rate = match is_new && self.is_moved_by_controller {
+            true => Some(Rate::Move),
+            false => is_named.then_some(Rate::Configured),
+        };
+        let yields = is_new && !self.is_under_replicated;
+        (yields || rate.is_some()).then_some(Limit { rate, yields })
     }
 
     /// Whether a tiered partition writes slabs and applies its local retention.

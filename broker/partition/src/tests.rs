@@ -5,6 +5,7 @@ mod backup;
 mod compacted;
 mod delayed;
 mod lone;
+mod moves;
 mod nearby;
 mod oversized;
 mod replicated;

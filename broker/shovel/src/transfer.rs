@@ -16,6 +16,7 @@ mod inlet;
 mod outlet;
 mod pump;
 mod window;
+mod yielding;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -27,6 +28,7 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
+pub use self::yielding::Yielding;
 use crate::client::{Connection, Delivery, Dialer, Error, Message, Peer, QueueDeclaration};
 
 /// The consumer argument and the header with a stream's offset.
@@ -52,6 +54,8 @@ pub struct Plan {
     pub reconnect_delay: Option<Duration>,
     /// A message without a route is counted and acknowledged, and does not hold up the others.
     pub drops_unroutable: bool,
+    /// Makes the pump pause for live traffic. The source must not be a stream, whose depth is not a backlog.
+    pub yielding: Option<Yielding>,
 }
 
 /// Prepares the queue that a pump consumes. It is asked again after each failure.
@@ -174,6 +178,7 @@ impl Plan {
             limit: Limit::None,
             reconnect_delay: Some(Duration::from_secs(1)),
             drops_unroutable: false,
+            yielding: None,
         }
     }
 

@@ -230,7 +230,7 @@ descriptions:
   millrace.queue.stranded.grace.ms: Time for which a broker may be fenced before its exclusive and transient queues are deleted.
   millrace.quorum.size: Number of metadata voters, and of members of each shard, that the cluster grows to when it has enough brokers. 1 turns growth off.
   millrace.rebalance.auto: Whether the controller rebalances by itself after a broker is added or a zone returns.
-  millrace.rebalance.bytes.per.second: Bytes each second that a broker sends, and that it receives, for the controller's moves of partitions. Moves of classic queues have a limit of the same size.
+  millrace.rebalance.bytes.per.second: The most bytes each second that a broker sends, and that it receives, for the controller's moves of partitions. Moves of classic queues have a limit of the same size. Below it, moves yield to live traffic.
   millrace.rebalance.delay.ms: Wait before an automatic rebalance. Each further broker restarts the wait.
   millrace.rebalance.max.moves: Maximum number of partitions that the controller moves at once.
   millrace.raft.entry.bytes: Maximum bytes of commands in one Raft entry. It must be at most half of `millrace.wal.file.bytes` and of `millrace.peer.frame.bytes`.

@@ -18,6 +18,7 @@ use crate::protocol::Want;
 use crate::settings::millis;
 use crate::source::partitions::Tiers;
 use crate::source::{Consolidated, Error, Sources};
+use crate::yielding;
 
 /// Each writer has a few parts of an object in memory.
 const WRITERS_MAX: usize = 2;
@@ -78,6 +79,13 @@ impl Jobs {
         (jobs, Publisher { metadata, waiting })
     }
 
+    /// A job keeps records on the disk, so it does not pause while that is tight.
+    fn slabs(&self, target: &Target) -> Slabs {
+        let roster = self.tiers.roster().clone();
+        let pauses = yielding::pauses(self.metadata.background(), move || roster.is_disk_tight());
+        target.slabs().with_pauses(pauses)
+    }
+
     /// `None` while another job works on the log.
     pub(super) fn reserve(&self, log: LogKey) -> Option<Reservation<'_>> {
         let is_free = self.reserved.lock().insert(log);
@@ -111,7 +119,7 @@ impl Reservation<'_> {
             if before.is_some_and(|of| Some(of.object) != want.seen && of.end >= want.end) {
                 return Ok(());
             }
-            let to = target.slabs();
+            let to = self.jobs.slabs(target);
             let written = self.write(target, want.end, published, &to).await?;
             drop(writer);
             let Some(written) = written.filter(|written| !written.slabs.is_empty()) else {
@@ -131,7 +139,7 @@ impl Reservation<'_> {
         let Published { manifest, tier } = self.published();
         let tier = tier.filter(|(_, tier)| tier.manifest.is_some());
         let (partition, tier) = tier.ok_or(Error::Changed)?;
-        let (slabs, to) = (self.slabs_of(tier).await?, target.slabs());
+        let (slabs, to) = (self.slabs_of(tier).await?, self.jobs.slabs(target));
         let written = self.jobs.tiers.adopt((partition, tier.start), &slabs, &to);
         self.publish(written.await?, manifest, &to).await.map(drop)
     }

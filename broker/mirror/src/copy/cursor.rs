@@ -117,6 +117,11 @@ impl Cursor {
             .map_or(self.position, |last| last.last_offset())
     }
 
+    /// The offsets at the source that are not fetched yet.
+    pub(super) fn lag(&self) -> u64 {
+        u64::try_from(self.source.end.0.saturating_sub(self.position.0)).unwrap_or(0)
+    }
+
     pub(super) fn is_caught_up(&self) -> bool {
         self.unconfirmed.is_none() && self.position == self.source.end
     }

@@ -4,6 +4,7 @@
 //! have caught up, so it delays no other. A partition in any trouble goes back to the router.
 
 mod copying;
+mod yielding;
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -13,11 +14,13 @@ use broker_partition::{AppendError, Handle};
 use futures::future::BoxFuture;
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt};
+use machine::metadata::link::Phase;
 use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::task::coop::unconstrained;
 use tokio::task::{AbortHandle, JoinSet};
-use tokio::time::{Instant, sleep_until, timeout};
+use tokio::time::{Instant, sleep, sleep_until, timeout};
 
+use self::yielding::Yielding;
 use super::Shared;
 use super::assignment::Assignment;
 use super::cursor::Cursor;
@@ -45,6 +48,7 @@ struct Fetcher {
     next_number: u64,
     commits: FuturesUnordered<BoxFuture<'static, Commit>>,
     start_moves: JoinSet<()>,
+    yielding: Yielding,
 }
 
 struct Track {
@@ -75,6 +79,7 @@ pub(super) async fn run(
     router: Inbox,
 ) {
     let mut fetcher = Fetcher {
+        yielding: Yielding::new(shared.parts.metadata.background()),
         shared,
         router,
         session: Session::default(),
@@ -191,16 +196,35 @@ impl Fetcher {
         } else {
             FETCH_WAIT
         };
-        let request = self
+        let mut request = self
             .session
             .request(i32::try_from(wait.as_millis()).unwrap_or(0));
+        request.max_bytes = self.yielding.begin(request.max_bytes);
         let response = peer.fetch(request, self.session.is_by_id()).await?;
         self.session.answered(&response)?;
         let is_observed = response.error_code == 0 && response.throttle_time_ms == 0;
-        if !self.copy(response, peer.product).await {
+        if self.copy(response, peer.product).await {
+            self.give_way().await;
+        } else {
             sleep_until(began + SHORT_WAIT).await;
         }
         Ok(is_observed)
+    }
+
+    /// Pauses after a fetch that has copied a part of a backlog.
+    async fn give_way(&mut self) {
+        let image = self.shared.parts.metadata.image();
+        let is_promoting = self.tracks.values().any(|track| {
+            let mirror = image.links.mirror(track.assignment.partition.topic);
+            mirror.is_some_and(|of| matches!(of.phase, Phase::Promoting { .. }))
+        });
+        drop(image);
+        let lags = self.tracks.values().map(|track| track.cursor.lag());
+        let lag = lags.fold(0, u64::saturating_add);
+        let pause = self.yielding.pause(lag, is_promoting);
+        if !pause.is_zero() {
+            sleep(pause).await;
+        }
     }
 
     fn committed(&mut self, commit: Commit) {

@@ -26,7 +26,7 @@ use tokio::{
 use super::{
     Throttles,
     frame::{Request, Response},
-    throttle::Throttle,
+    throttle::{self, Bounds},
 };
 use crate::{driver::Job, handle::Shared};
 
@@ -202,7 +202,9 @@ impl Fetcher {
             self.request();
         }
         let room = self.calls.len() < REQUESTS_MAX;
+        let rested = self.resting.values().min().copied();
         tokio::select! {
+            () = throttle::until(rested) => Ok(true),
             Some(answer) = self.calls.next() => {
                 let answer = answer.map_err(|_| Broken::Unreachable)?;
                 self.take(answer).await?;
@@ -218,7 +220,7 @@ impl Fetcher {
         }
     }
 
-    /// Asks again for what has rested long enough; a long poll's time later at the latest.
+    /// Asks again for what has rested long enough.
     fn wake(&mut self) {
         if self.resting.is_empty() {
             return;
@@ -252,14 +254,14 @@ impl Fetcher {
     }
 
     /// The bound on a replica that is not in sync, if it has one.
-    fn throttle(&self, replica: &Shared) -> Option<&Throttle> {
+    fn throttle(&self, replica: &Shared) -> Option<Bounds<'_>> {
         let this = self.mesh.this_broker();
         let limit = replica
             .settings
             .load()
             .follower_limit(replica.partition, this)?;
         let is_behind = !replica.snapshot.read().isr.contains(&this);
-        is_behind.then(|| self.throttles.receiving(limit))
+        is_behind.then(|| self.throttles.receiving(limit, (replica.partition, this)))
     }
 
     fn request(&mut self) {
@@ -304,7 +306,7 @@ impl Fetcher {
                 continue;
             };
             if let Some(throttle) = self.throttle(replica) {
-                throttle.count(answer.size_bytes());
+                throttle.count(&answer);
             }
             written.push(apply(partition, replica, epoch, answer));
         }

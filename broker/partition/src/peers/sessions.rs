@@ -264,8 +264,10 @@ impl Sessions {
             if !found.is_empty() || superseded {
                 return Response::Partitions(found);
             }
+            let rested = session.state.lock().resting.values().min().copied();
             tokio::select! {
                 () = news => {}
+                () = super::throttle::until(rested) => {}
                 () = &mut over => return Response::Partitions(self.watermarks(&session)),
             }
         }
@@ -377,6 +379,7 @@ impl Sessions {
                 partition,
                 standing: entry.standing,
                 told: entry.told,
+                follower: session.follower,
                 limit: self.limit(&handle, session.follower),
                 handle,
             })

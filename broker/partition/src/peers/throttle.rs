@@ -3,15 +3,21 @@
 //! A broker has one for what it sends as a leader and one for what it takes as a follower, each over the
 //! replicas that the configs of their topics name. Replicas in sync are never held up and do not count.
 //! The replicas that the controller is adding have a second pair of bounds, in place of those.
+//! The copy to any new replica also yields to live traffic.
+
+mod yielding;
 
 use std::time::Duration;
 
+use broker_runtime::background::{Background, Kind};
 use machine::metadata::image::{ConfigResource, Image};
 use model::BrokerId;
 use parking_lot::Mutex;
+use replica::Answer;
 use tokio::time::Instant;
 
-use crate::settings::Limit;
+use self::yielding::{NewReplica, Yielding};
+use crate::settings::{Limit, Rate};
 
 /// Bytes per second that this broker sends to, or takes for, the replicas named.
 const LEADER_RATE: &str = "leader.replication.throttled.rate";
@@ -26,6 +32,16 @@ pub(crate) struct Throttles {
     pub follower: Throttle,
     pub moves_sent: Throttle,
     pub moves_received: Throttle,
+    sent: Yielding,
+    received: Yielding,
+}
+
+/// All that slows the copy to one replica, at its sender or at its receiver.
+#[derive(Clone, Copy)]
+pub(super) struct Bounds<'a> {
+    replica: NewReplica,
+    throttle: Option<&'a Throttle>,
+    yielding: Option<&'a Yielding>,
 }
 
 /// One bound. What is sent is counted afterwards, so that it may be overdrawn by one answer, which the
@@ -48,13 +64,15 @@ struct Bucket {
 // === impl Throttles ===
 
 impl Throttles {
-    pub(crate) fn new(window_seconds: u64) -> Self {
+    pub(crate) fn new(window_seconds: u64, background: &Background) -> Self {
         let window = Duration::from_secs(window_seconds);
         Self {
             leader: Throttle::new(window),
             follower: Throttle::new(window),
             moves_sent: Throttle::new(window),
             moves_received: Throttle::new(window),
+            sent: Yielding::new(background.pacer(Kind::Rebalance)),
+            received: Yielding::new(background.pacer(Kind::Rebalance)),
         }
     }
 
@@ -64,6 +82,8 @@ impl Throttles {
         self.leader.set_rate(rate(image, this, LEADER_RATE), now);
         self.follower
             .set_rate(rate(image, this, FOLLOWER_RATE), now);
+        self.sent.forget_ended(now);
+        self.received.forget_ended(now);
     }
 
     /// Takes over `millrace.rebalance.bytes.per.second`.
@@ -73,18 +93,61 @@ impl Throttles {
         self.moves_received.set_rate(bytes_per_second, now);
     }
 
-    pub(super) fn sending(&self, limit: Limit) -> &Throttle {
-        match limit {
-            Limit::Configured => &self.leader,
-            Limit::Move => &self.moves_sent,
+    pub(super) fn sending(&self, limit: Limit, replica: NewReplica) -> Bounds<'_> {
+        Bounds {
+            replica,
+            throttle: limit.rate.map(|rate| match rate {
+                Rate::Configured => &self.leader,
+                Rate::Move => &self.moves_sent,
+            }),
+            yielding: limit.yields.then_some(&self.sent),
         }
     }
 
-    pub(super) fn receiving(&self, limit: Limit) -> &Throttle {
-        match limit {
-            Limit::Configured => &self.follower,
-            Limit::Move => &self.moves_received,
+    pub(super) fn receiving(&self, limit: Limit, replica: NewReplica) -> Bounds<'_> {
+        Bounds {
+            replica,
+            throttle: limit.rate.map(|rate| match rate {
+                Rate::Configured => &self.follower,
+                Rate::Move => &self.moves_received,
+            }),
+            yielding: limit.yields.then_some(&self.received),
         }
+    }
+}
+
+impl Bounds<'_> {
+    pub(super) fn count(&self, answer: &Answer) {
+        if let Some(throttle) = self.throttle {
+            throttle.count(answer.size_bytes());
+        }
+        if let Some(yielding) = self.yielding {
+            yielding.count(self.replica, answer, Instant::now());
+        }
+    }
+
+    /// How long to wait before more is copied, if at all.
+    pub(super) fn pause(&self, now: Instant) -> Option<Duration> {
+        // It may be joining the ISR, and producers would then wait for it.
+        let is_caught_up = |of: &Yielding| of.is_caught_up(self.replica);
+        if self.yielding.is_some_and(is_caught_up) {
+            return None;
+        }
+        let for_rate = self.throttle.and_then(|of| of.pause(now));
+        for_rate.max(self.yielding.and_then(|of| of.pause(self.replica, now)))
+    }
+
+    /// Whether an answer should carry only one step of such copies.
+    pub(super) fn takes_steps(&self) -> bool {
+        self.yielding.is_some_and(Yielding::is_limited)
+    }
+}
+
+/// Waits for the end of a pause. Without one it never returns.
+pub(super) async fn until(end: Option<Instant>) {
+    match end {
+        Some(end) => tokio::time::sleep_until(end).await,
+        None => std::future::pending().await,
     }
 }
 

@@ -156,7 +156,7 @@ impl Pump {
 
     /// Handles the next events of both ends, or returns when a wait is over.
     async fn wait(&mut self, now: Instant) {
-        let pause = self.burst_pause(now);
+        let pause = self.burst_pause(now).max(self.budget_pause(now));
         // An ended wait or a returned window may have made work for the next round.
         let is_busy = !self.window.is_empty()
             || self.outlet.is_none()

@@ -36,6 +36,10 @@ impl Tiers {
         }
     }
 
+    pub(crate) fn roster(&self) -> &Roster {
+        &self.roster
+    }
+
     pub(crate) fn stores(&self) -> &Stores {
         &self.stores
     }

@@ -66,6 +66,7 @@ impl Fetcher {
             return false;
         };
         let bytes: usize = run.batches.iter().map(|batch| batch.bytes.len()).sum();
+        self.yielding.copied(bytes);
         if bytes > 0 {
             let copies = Copies {
                 leader_epoch: track.assignment.leader_epoch,

@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use model::{Offset, TopicPartition};
+use broker_runtime::background::STEP_BYTES;
+use model::{BrokerId, Offset, TopicPartition};
 use replica::{Answer, Looked, Source, Standing};
 use tokio::time::Instant;
 
@@ -17,6 +18,7 @@ pub(super) struct Look {
     /// Watermark that the follower was told last.
     pub(super) told: Offset,
     pub(super) handle: Handle,
+    pub(super) follower: BrokerId,
     /// The rate that holds for it while it is not in sync.
     pub(super) limit: Option<Limit>,
 }
@@ -31,6 +33,8 @@ pub(super) struct Found {
 /// An answer that is being put together.
 pub(super) struct Draft {
     bytes_left: usize,
+    /// Room for moves while they yield. In-sync followers share the connection.
+    step_left: usize,
     pub(super) found: Vec<Found>,
     pub(super) cold: Vec<TopicPartition>,
     pub(super) unreadable: Vec<TopicPartition>,
@@ -46,6 +50,7 @@ impl Draft {
         let taken: usize = found.iter().map(|f| f.answer.size_bytes()).sum();
         Self {
             bytes_left: sessions.0.response_bytes_max.saturating_sub(taken),
+            step_left: STEP_BYTES.saturating_sub(taken),
             found,
             cold: Vec::new(),
             unreadable: Vec::new(),
@@ -60,15 +65,28 @@ impl Draft {
             self.beyond.push(look.partition);
             return;
         }
-        let throttle = look.limit.map(|limit| sessions.0.throttles.sending(limit));
+        let (throttles, replica) = (&sessions.0.throttles, (look.partition, look.follower));
+        let throttle = look.limit.map(|limit| throttles.sending(limit, replica));
         if let Some(throttle) = throttle
+            // A follower at the watermark is joining the ISR, and producers already wait for it.
+            && look.standing.position.next < look.handle.0.snapshot.read().high_watermark
             && let Some(pause) = throttle.pause(Instant::now())
         {
             self.paused.push(look.partition);
-            self.pause = pause;
+            if self.pause.is_zero() || pause < self.pause {
+                self.pause = pause;
+            }
             return;
         }
-        let bytes_max = self.bytes_left.min(sessions.0.partition_bytes_max);
+        let mut bytes_max = self.bytes_left.min(sessions.0.partition_bytes_max);
+        let is_step = throttle.is_some_and(|throttle| throttle.takes_steps());
+        if is_step {
+            if self.step_left == 0 {
+                self.beyond.push(look.partition);
+                return;
+            }
+            bytes_max = bytes_max.min(self.step_left);
+        }
         let shared = &look.handle.0;
         let looked = replica::look(&shared.reader, &look.standing, bytes_max, source, || {
             shared.snapshot.read().high_watermark
@@ -78,7 +96,10 @@ impl Draft {
             Looked::Answer(answer) => {
                 self.bytes_left = self.bytes_left.saturating_sub(answer.size_bytes());
                 if let Some(throttle) = throttle {
-                    throttle.count(answer.size_bytes());
+                    throttle.count(&answer);
+                }
+                if is_step {
+                    self.step_left = self.step_left.saturating_sub(answer.size_bytes());
                 }
                 self.found.push(Found {
                     partition: look.partition,

@@ -12,7 +12,8 @@ async fn a_follower_that_reports_before_its_leader_is_assigned_joins_the_isr() {
     // The test speaks for broker 2.
     assert!(cluster.stop(2).await);
     let config = Config::default();
-    let throttles = Arc::new(Throttles::new(config.throttle_window_seconds));
+    let background = broker_runtime::background::Background::default();
+    let throttles = Arc::new(Throttles::new(config.throttle_window_seconds, &background));
     let sessions = Sessions::new(BrokerId(1), &config, cluster.roster(1), throttles);
     let standing = Standing {
         epoch: Epoch(1),

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use amqp_wire::Value;
 use broker_queue::Admission;
 use machine::metadata::image::Queue;
+use machine::metadata::link::Phase;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
@@ -15,7 +16,7 @@ use crate::link::line::{Line, Tap};
 use crate::link::protocol::{Pumping, Report};
 use crate::link::stream::{Resume, signature};
 use crate::question::QueueName;
-use crate::transfer::{Destination, LocalQueue, Plan, Progress, Rewrite, State};
+use crate::transfer::{Destination, LocalQueue, Plan, Progress, Rewrite, State, Yielding};
 
 /// The source's own consumers come first. RabbitMQ's federation has the same priority.
 const GATED_PRIORITY: i32 = -1;
@@ -145,12 +146,15 @@ impl Slot {
         let gate = setup.is_gated.then(gate);
         let name = format!("link '{link}', queue '{}' in '{}'", queue.name, queue.vhost);
         let (queues, tag) = (local.queues.clone(), format!("millrace-link-{link}"));
+        let is_drained = !setup.is_gated && !setup.is_stream;
+        let yielding = is_drained.then(|| unless_promoting(&local, &link));
         let plan = move |source| {
             let mut plan = Plan::new(name, source, Destination::Queue(local));
             if gate.is_some() {
                 (plan.consumer_arguments).set("x-priority", Value::I32(GATED_PRIORITY));
             }
             (plan.gate, plan.prefetch) = (gate, prefetch);
+            plan.yielding = yielding;
             plan.consumer_tag = tag.chars().take(amqp_wire::ShortStr::LEN_MAX).collect();
             plan
         };
@@ -178,6 +182,18 @@ impl Slot {
         });
         self.pump = Some(Pump { setup, stop, task });
     }
+}
+
+/// A promotion waits for the queue's messages, so the pump then makes no pause.
+fn unless_promoting(local: &LocalQueue, link: &Arc<str>) -> Yielding {
+    let (metadata, link) = (local.metadata.clone(), Arc::clone(link));
+    let vhost = Arc::clone(&local.vhost);
+    Yielding::new(local.metadata.background(), move || {
+        let image = metadata.image();
+        let link = image.links.by_name.get(&link);
+        let phase = link.and_then(|link| link.vhosts.get(&vhost));
+        matches!(phase, Some(Phase::Promoting { .. }))
+    })
 }
 
 /// A message that a schema check or a contract refuses makes the pump stuck, and stays at the source.

@@ -10,6 +10,7 @@ use crate::client::{Charge, Delivery, Error, Event};
 use crate::demand;
 use crate::transfer::inlet::Inlet;
 use crate::transfer::window::Arrival;
+use crate::transfer::yielding::ask_depth;
 use crate::transfer::{Ends, Limit, STREAM_OFFSET};
 
 /// How long deliveries are held while the destination refuses them.
@@ -57,6 +58,18 @@ impl Pump {
             };
         }
         self.burst.ends.filter(|_| self.burst.taken >= BURST_MAX)
+    }
+
+    /// The end of a pause for live traffic. A pump that stops, or cancels its consumer, makes none.
+    pub(super) fn budget_pause(&mut self, now: Instant) -> Option<Instant> {
+        let (yielding, inlet) = (self.plan.yielding.as_mut()?, self.inlet.as_mut()?);
+        if self.stop_by.is_some() || inlet.is_draining() {
+            return None;
+        }
+        let end = yielding.pause(now, || ask_depth(&inlet.queue))?;
+        // Deliveries wait meanwhile, so the source is not quiet.
+        inlet.last_traffic = end;
+        Some(end)
     }
 
     /// Takes `first` and the events that have come with it.
@@ -116,6 +129,9 @@ impl Pump {
             }
             _ => Some(delivery.message.clone()),
         };
+        if let Some(yielding) = &mut self.plan.yielding {
+            yielding.took(delivery.message.properties.len() + delivery.message.body.len());
+        }
         let arrival = Arrival {
             offset: self.may_be_stream.then(|| offset_of(&delivery)).flatten(),
             delivery,
