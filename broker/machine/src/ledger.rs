@@ -192,8 +192,13 @@ impl Ledger {
 
     /// The consumer has acknowledged the event.
     pub fn record(&mut self, store: &mut impl Store, event: &Event, now_ms: i64) {
-        let mut note = Note::new(Outcome::Recorded, event, now_ms);
-        match self.entry(store, &event.key) {
+        self.record_owned(store, event.clone(), now_ms);
+    }
+
+    /// As [`Self::record`], without a copy of the event's texts.
+    pub fn record_owned(&mut self, store: &mut impl Store, event: Event, now_ms: i64) {
+        let mut note = Note::of_owned(Outcome::Recorded, event, now_ms);
+        match self.entry(store, &note.event.key) {
             Some(Entry {
                 identity,
                 version,

@@ -10,6 +10,7 @@ mod packer;
 #[cfg(test)]
 mod tests;
 
+use std::borrow::Cow;
 use std::fmt;
 use std::ops::Range;
 use std::sync::Arc;
@@ -162,7 +163,7 @@ impl Packed {
     }
 
     /// See [`Message::stamp`].
-    pub fn stamp(&self) -> Option<Arc<[u8]>> {
+    pub fn stamp(&self) -> Option<Cow<'_, [u8]>> {
         let (envelope, _) = self.split();
         let mut rest = envelope;
         Head::read(&mut rest).ok()?.stamp(envelope, rest)

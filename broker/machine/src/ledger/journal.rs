@@ -64,10 +64,14 @@ impl Outcome {
 
 impl Note {
     pub fn new(outcome: Outcome, event: &Event, at_ms: i64) -> Self {
+        Self::of_owned(outcome, event.clone(), at_ms)
+    }
+
+    pub(super) fn of_owned(outcome: Outcome, event: Event, at_ms: i64) -> Self {
         Self {
             outcome,
             reason: None,
-            event: event.clone(),
+            event,
             at_ms,
             result: None,
         }

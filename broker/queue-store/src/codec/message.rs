@@ -1,5 +1,6 @@
 //! A message, and all of it but the body.
 
+use std::borrow::Cow;
 use std::sync::Arc;
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
@@ -87,13 +88,12 @@ impl<'a> Head<'a> {
     }
 
     /// The stamp of the encoded envelope that this is the head of. `rest` is what follows the head.
-    pub(crate) fn stamp(&self, envelope: &[u8], mut rest: &[u8]) -> Option<Arc<[u8]>> {
+    pub(crate) fn stamp(&self, envelope: &[u8], mut rest: &'a [u8]) -> Option<Cow<'a, [u8]>> {
         match self.flags & !PERSISTENT {
-            STAMP => slice(&mut rest).ok().map(Arc::from),
+            STAMP => slice(&mut rest).ok().map(Cow::Borrowed),
             flags if flags & STAMP != 0 => {
-                self::envelope(&mut Bytes::copy_from_slice(envelope))
-                    .ok()?
-                    .stamp
+                let message = self::envelope(&mut Bytes::copy_from_slice(envelope)).ok()?;
+                message.stamp.map(|stamp| Cow::Owned(stamp.to_vec()))
             }
             _ => None,
         }
@@ -189,7 +189,11 @@ pub(crate) fn envelope_len(input: &Bytes) -> Result<usize, Malformed> {
     let mut rest = &input[..];
     let head = Head::read(&mut rest)?;
     let is_text = |name: &[u8]| name.is_ascii() || str::from_utf8(name).is_ok();
-    if head.flags <= PERSISTENT && is_text(head.exchange) && is_text(head.routing_key) {
+    let is_plain = head.flags & !(PERSISTENT | STAMP) == 0;
+    if is_plain && is_text(head.exchange) && is_text(head.routing_key) {
+        if head.flags & STAMP != 0 {
+            slice(&mut rest)?;
+        }
         return Ok(input.len() - rest.len());
     }
     let mut rest = input.clone();

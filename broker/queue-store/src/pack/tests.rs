@@ -27,3 +27,22 @@ fn each_message_comes_out_as_it_went_in() {
     }
     assert!(packer.seal().is_none());
 }
+
+#[test]
+fn a_stamp_is_read_in_place_and_must_be_whole() {
+    let stamped = |message: Message| Message {
+        stamp: Some(Arc::from(&b"stamp"[..])),
+        ..message
+    };
+    let plain = Packed::from(&stamped(message("a")));
+    assert!(matches!(plain.stamp(), Some(Cow::Borrowed(_))));
+    for packed in [plain, Packed::from(&stamped(with_everything()))] {
+        assert_eq!(packed.stamp().as_deref(), Some(&b"stamp"[..]));
+        let (whole, end) = (
+            Bytes::copy_from_slice(packed.encoded()),
+            packed.split().0.len(),
+        );
+        assert_eq!(codec::message::envelope_len(&whole).ok(), Some(end));
+        assert!(codec::message::envelope_len(&whole.slice(..end - 1)).is_err());
+    }
+}

@@ -60,7 +60,7 @@ pub(crate) fn for_queue(links: &Links, queue: &Queue, messages: &Pack) -> Pack {
     let mut packer = Packer::default();
     for message in messages.iter() {
         let mut message = message.unpack();
-        let place = format!("{}/{}", message.exchange, message.routing_key);
+        let place = [&*message.exchange, &*message.routing_key].join("/");
         stamp(&stamper, &mut message, place, None);
         packer.push(&message);
     }

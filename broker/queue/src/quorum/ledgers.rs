@@ -1,6 +1,7 @@
 //! The ledgers of a shard. A ledger lives with its `.refused` queue, and the queue that its consumer reads is in the same
 //! shard. So an acknowledgement and its receipt are one entry, and so are a refusal and the kept input.
 
+mod changes;
 mod receipts;
 mod requests;
 mod stores;
@@ -251,9 +252,10 @@ impl Shard {
                         .state
                         .ledger_in_force(queue)
                         .filter(|id| *id != stamp.ledger);
-                    for id in std::iter::once(stamp.ledger).chain(later) {
+                    let later = later.map(|id| (id, stamp.event.clone()));
+                    for (id, event) in std::iter::once((stamp.ledger, stamp.event)).chain(later) {
                         self.with_ledger(id, |ledger, store| {
-                            ledger.record(store, &stamp.event, now_ms)
+                            ledger.record_owned(store, event, now_ms)
                         });
                     }
                 }

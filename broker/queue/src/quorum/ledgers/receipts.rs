@@ -4,7 +4,6 @@
 //! never ahead of a durable snapshot. Each snapshot ends a *generation* of changes and holds it. The next snapshot moves that
 //! generation into the tree.
 
-use std::collections::HashMap;
 use std::io;
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
@@ -12,10 +11,8 @@ use std::sync::{Arc, OnceLock};
 use machine::ledger::{Entry, Key, Store};
 use parking_lot::Mutex;
 
+use super::changes::Changes;
 use super::tree::{Resources, Tree};
-
-/// `None` is a removed key.
-pub(super) type Changes = HashMap<Key, Option<Entry>>;
 
 pub(super) struct Receipts {
     dir: PathBuf,
@@ -105,18 +102,17 @@ impl Receipts {
             .cloned()
             .collect();
         for generation in ended {
-            let mut sorted: Vec<_> = generation
-                .changes
-                .iter()
-                .map(|(key, entry)| (*key, *entry))
-                .collect();
-            sorted.sort_unstable_by_key(|(key, _)| *key);
+            let mut sorted: Vec<_> = generation.changes.list().iter().collect();
+            sorted.sort_unstable_by_key(|change| u128::from_be_bytes(change.0));
             if !sorted.is_empty() {
                 let tree = self.open_tree()?;
-                tree.ingest(generation.number, sorted.into_iter().map(Ok))?;
+                tree.ingest(generation.number, sorted.into_iter().copied().map(Ok))?;
                 *flushed = generation.number;
                 if let Err(error) = tree.compact(generation.first) {
                     tracing::warn!(dir = %self.dir.display(), %error, "receipts are not compacted; the next snapshot tries again");
+                }
+                if let Err(error) = tree.renew_filter() {
+                    tracing::warn!(dir = %self.dir.display(), %error, "the filter of receipts is not renewed; the next snapshot tries again");
                 }
             }
             self.layers
@@ -195,7 +191,7 @@ impl Store for Access<'_> {
     fn get(&mut self, key: &Key) -> Option<Entry> {
         let layers = self.receipts.layers.lock();
         let ended = layers.ended.iter().rev().map(|ended| &ended.changes);
-        if let Some(entry) = std::iter::once(&layers.open)
+        if let Some((_, entry)) = std::iter::once(&layers.open)
             .chain(ended)
             .find_map(|changes| changes.get(key))
         {

@@ -19,10 +19,10 @@ use machine::ledger::{Entry, Key};
 use parking_lot::{Mutex, RwLock};
 
 use super::Ledgers;
-use super::receipts::{Changes, Receipts};
-use super::tree::{Resources, decode};
+use super::changes::Changes;
+use super::receipts::Receipts;
+use super::tree::{ENTRY_BYTES_MAX, Resources, decode, encode};
 use crate::codec;
-use crate::ledger::call;
 use crate::protocol::QueueId;
 use crate::quorum::snapshot::input::Input;
 
@@ -164,7 +164,7 @@ impl Stores {
         }
         bodies(to)?;
         for (base, last, changes, stored) in sections {
-            write_run(to, &[base, last], changes.into_iter().map(Ok))?;
+            write_run(to, &[base, last], changes.list().iter().copied().map(Ok))?;
             write_run(to, &[TREE_FOLLOWS], stored)?;
         }
         Ok(())
@@ -195,12 +195,8 @@ impl Captured {
             let (base, generations) = receipts.unflushed(*last);
             let changes = generations
                 .iter()
-                .flat_map(|generation| &generation.changes);
-            write_run(
-                to,
-                &[base, *last],
-                changes.map(|(key, entry)| Ok((*key, *entry))),
-            )?;
+                .flat_map(|generation| generation.changes.list());
+            write_run(to, &[base, *last], changes.copied().map(Ok))?;
             to.write_all(&[TREE_BESIDE as u8])?;
         }
         self.stores.written.lock().clone_from(&self.own);
@@ -217,12 +213,16 @@ fn write_run(
     numbers
         .iter()
         .for_each(|number| codec::put_uint(&mut out, *number));
+    let mut buffer = [0; ENTRY_BYTES_MAX];
     for change in changes {
         let (key, entry) = change?;
-        let entry = entry.as_ref().map(call::encode).unwrap_or_default();
+        let entry = match entry {
+            Some(entry) => encode(&entry, &mut buffer)?,
+            None => &[],
+        };
         codec::put_uint(&mut out, (key.len() + entry.len()) as u64);
         out.extend_from_slice(&key);
-        out.extend_from_slice(&entry);
+        out.extend_from_slice(entry);
         if out.len() > CHUNK_BYTES {
             to.write_all(&out)?;
             out.clear();

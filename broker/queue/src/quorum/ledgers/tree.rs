@@ -2,7 +2,10 @@
 //!
 //! The tree has no write-ahead log and no threads. It only takes sorted runs, and compacts when it is asked to.
 
+mod filter;
 mod leftovers;
+#[cfg(test)]
+mod tests;
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -18,26 +21,38 @@ use lsm_tree::{
 };
 use machine::ledger::{Entry, Key};
 
+use self::filter::{Filter, Room};
 use crate::ledger::call;
 
-/// The filters of 100 million keys take 125 MB.
-const CACHE_BYTES_MAX: usize = 176 << 20;
+/// Of the block cache and the filters together. The filter of 100 million keys needs 125 MB.
+const MEMORY_BYTES_MAX: usize = 176 << 20;
+/// The cache keeps the blocks of deleted tables, so it always fills up. New keys seldom need it.
+const CACHE_BYTES_MAX: usize = 32 << 20;
 const OPEN_FILES_MAX: usize = 256;
 /// Holds the generation that the tree has reached. It sorts behind every key.
 const GENERATION: [u8; 17] = [0xff; 17];
 /// Each generation has its own range of sequence numbers, for its run and the compactions after it.
 const SEQUENCE_BITS: u32 = 16;
 const COMPACTIONS_MAX: usize = 8;
+/// Each run spans all keys, so a merge of the new runs rewrites the whole level below them. This is that level's size.
+const LEVEL_BYTES: u64 = 256 << 20;
+/// From this size on, a tree collects more runs for each merge.
+const LARGE_BYTES: u64 = 16 << 20;
+const RUNS_OF_SMALL: u8 = 4;
+const RUNS_OF_LARGE: u8 = 16;
+pub(super) const ENTRY_BYTES_MAX: usize = 48;
 
-/// One block cache and one set of open files for all trees of a broker. Nothing is allocated before the first tree.
+/// One block cache, one set of open files and the memory for filters, for all trees of a broker. The first tree makes the cache.
 pub(crate) struct Resources {
     cache_bytes: usize,
+    filters: Arc<Room>,
     made: OnceLock<(Arc<Cache>, Arc<DescriptorTable>)>,
 }
 
 pub(super) struct Tree {
     dir: PathBuf,
     tree: AnyTree,
+    filter: Filter,
     sequence: SequenceNumberCounter,
     expiry: Expiry,
 }
@@ -48,8 +63,11 @@ struct Expiry(Arc<AtomicU64>);
 
 impl Resources {
     pub(crate) fn new(queue_memory_bytes: usize) -> Self {
+        let bytes = MEMORY_BYTES_MAX.min(queue_memory_bytes / 4);
+        let cache_bytes = CACHE_BYTES_MAX.min(bytes / 4);
         Self {
-            cache_bytes: CACHE_BYTES_MAX.min(queue_memory_bytes / 4),
+            cache_bytes,
+            filters: Arc::new(Room::new(bytes - cache_bytes)),
             made: OnceLock::new(),
         }
     }
@@ -76,12 +94,16 @@ impl Tree {
         Ok(Self {
             dir: dir.to_owned(),
             tree: config.open().map_err(failed)?,
+            filter: Filter::new(resources.filters.clone()),
             sequence,
             expiry,
         })
     }
 
     pub(super) fn get(&self, key: &Key) -> io::Result<Option<Entry>> {
+        if !self.filter.may_have(key) {
+            return Ok(None);
+        }
         self.tree
             .get(key, SeqNo::MAX)
             .map_err(failed)?
@@ -112,9 +134,13 @@ impl Tree {
     ) -> io::Result<()> {
         self.sequence.fetch_max((generation + 1) << SEQUENCE_BITS);
         let mut run = self.tree.ingestion().map_err(failed)?;
+        let mut buffer = [0; ENTRY_BYTES_MAX];
         for item in sorted {
             match item? {
-                (key, Some(entry)) => run.write(key, call::encode(&entry)),
+                (key, Some(entry)) => {
+                    self.filter.add(&key);
+                    run.write(key, encode(&entry, &mut buffer)?)
+                }
                 (key, None) => run.write_tombstone(key),
             }
             .map_err(failed)?;
@@ -127,11 +153,19 @@ impl Tree {
     /// No snapshot that can still be restored counts a receipt below `first`.
     pub(super) fn compact(&self, first: u64) -> io::Result<()> {
         self.expiry.0.store(first, Ordering::Relaxed);
+        let runs = if self.tree.disk_space() < LARGE_BYTES {
+            RUNS_OF_SMALL
+        } else {
+            RUNS_OF_LARGE
+        };
+        let strategy = Leveled::default()
+            .with_l0_threshold(runs)
+            .with_table_target_size(LEVEL_BYTES / u64::from(runs));
         for _ in 0..COMPACTIONS_MAX {
             let before = self.sequence.get();
             // Readers always read the newest version, so every older one may go.
             leftovers::removed_after_failure(&self.dir, || {
-                let strategy = Arc::new(Leveled::default());
+                let strategy = Arc::new(strategy.clone());
                 self.tree.compact(strategy, SeqNo::MAX).map_err(failed)
             })?;
             if self.sequence.get() == before {
@@ -139,6 +173,17 @@ impl Tree {
             }
         }
         Ok(())
+    }
+
+    /// Keeps the filter in step with the tree's size. No run may be written meanwhile.
+    pub(super) fn renew_filter(&self) -> io::Result<()> {
+        self.filter.renew(self.tree.approximate_len(), |range| {
+            let items = self.tree.range::<Key, _>(range, SeqNo::MAX, None);
+            items.filter_map(|item| match item.key() {
+                Ok(key) => Key::try_from(&*key).ok().map(Ok),
+                Err(error) => Some(Err(failed(error))),
+            })
+        })
     }
 
     /// The keys in order, as they are now.
@@ -176,6 +221,16 @@ impl CompactionFilter for Expiry {
             Verdict::Keep
         })
     }
+}
+
+/// The bytes of [`call::encode`], without an allocation.
+pub(super) fn encode<'a>(
+    entry: &Entry,
+    buffer: &'a mut [u8; ENTRY_BYTES_MAX],
+) -> io::Result<&'a [u8]> {
+    let encoded = postcard::to_slice(entry, buffer.as_mut_slice())
+        .map_err(|error| io::Error::other(error.to_string()))?;
+    Ok(encoded)
 }
 
 pub(super) fn decode<T: serde::de::DeserializeOwned>(value: &[u8]) -> io::Result<T> {

@@ -6,7 +6,8 @@ use machine::ledger::{Decision, Delivery, Entry, Event, Ledger, Stamp, State, Te
 use serde_json::json;
 use tempfile::TempDir;
 
-use super::super::receipts::{Changes, Receipts};
+use super::super::changes::Changes;
+use super::super::receipts::Receipts;
 use super::super::tree::Resources;
 use super::LEDGER;
 

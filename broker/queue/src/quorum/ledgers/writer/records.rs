@@ -8,6 +8,9 @@ use serde_json::value::RawValue;
 use crate::ledger::call;
 use crate::pack::Packed;
 
+/// Most lines fit, so their buffer does not grow.
+const LINE_BYTES: usize = 512;
+
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct Line<'a> {
@@ -27,7 +30,9 @@ struct Line<'a> {
 
 pub(super) fn push_note(builder: &mut Builder, terms: &Terms, note: &Note) {
     let event = &note.event;
-    let key = format!("{}:{}:{}", terms.consumer, event.source, event.id);
+    let key = [&terms.consumer, &event.source, &event.id]
+        .map(String::as_str)
+        .join(":");
     let line = Line {
         key: &key,
         outcome: note.outcome.as_str(),
@@ -43,11 +48,11 @@ pub(super) fn push_note(builder: &mut Builder, terms: &Terms, note: &Note) {
             .as_deref()
             .and_then(|json| serde_json::from_str(json).ok()),
     };
-    builder.push(
-        note.at_ms,
-        Some(key.as_bytes()),
-        Some(&serde_json::to_vec(&line).unwrap_or_default()),
-    );
+    let mut value = Vec::with_capacity(LINE_BYTES);
+    if serde_json::to_writer(&mut value, &line).is_err() {
+        value.clear();
+    }
+    builder.push(note.at_ms, Some(key.as_bytes()), Some(&value));
 }
 
 pub(super) fn push_gap(builder: &mut Builder) {

@@ -1,0 +1,148 @@
+//! The changed keys of one generation, in the order of their first change.
+//!
+//! A receipt follows its admission closely, so its entry is still in the processor's cache. A `HashMap` would scatter the
+//! entries over several megabytes, and move all of them each time it grows.
+
+use std::hash::{BuildHasher as _, RandomState};
+
+use machine::ledger::{Entry, Key};
+
+const SLOTS_MIN: usize = 16;
+
+/// `None` is a removed key.
+pub(super) type Change = (Key, Option<Entry>);
+
+pub(super) struct Changes {
+    list: Vec<Change>,
+    /// A hash table over `list`, with linear probing. At most half of its slots are taken.
+    slots: Vec<Slot>,
+    /// Random and odd, so that a client cannot choose events whose keys collide.
+    factor: u128,
+}
+
+#[derive(Clone, Copy, Default)]
+struct Slot {
+    hash: u32,
+    /// The index in the list plus one, or 0 in a free slot.
+    number: u32,
+}
+
+impl Changes {
+    pub(super) fn new() -> Self {
+        let random = RandomState::new();
+        let [high, low] = [0_u8, 1].map(|half| u128::from(random.hash_one(half)));
+        Self {
+            list: Vec::new(),
+            slots: vec![Slot::default(); SLOTS_MIN],
+            factor: (high << 64) | low | 1,
+        }
+    }
+
+    pub(super) fn get(&self, key: &Key) -> Option<&Change> {
+        let slot = self.slots[self.find(key)];
+        self.list.get((slot.number as usize).checked_sub(1)?)
+    }
+
+    pub(super) fn insert(&mut self, key: Key, entry: Option<Entry>) {
+        let at = self.find(&key);
+        if let Some(index) = (self.slots[at].number as usize).checked_sub(1) {
+            self.list[index].1 = entry;
+            return;
+        }
+        self.list.push((key, entry));
+        self.slots[at] = Slot {
+            hash: self.hash(&key),
+            number: self.list.len() as u32,
+        };
+        if self.list.len() * 2 > self.slots.len() {
+            self.grow();
+        }
+    }
+
+    pub(super) fn list(&self) -> &[Change] {
+        &self.list
+    }
+
+    /// The slot of `key`, or the free slot that it would take.
+    fn find(&self, key: &Key) -> usize {
+        let hash = self.hash(key);
+        self.probe(hash, |slot| {
+            slot.hash == hash && self.list[slot.number as usize - 1].0 == *key
+        })
+    }
+
+    fn probe(&self, hash: u32, is_wanted: impl Fn(Slot) -> bool) -> usize {
+        let mut at = ((u64::from(hash) * self.slots.len() as u64) >> u32::BITS) as usize;
+        while self.slots[at].number != 0 && !is_wanted(self.slots[at]) {
+            at = (at + 1) & (self.slots.len() - 1);
+        }
+        at
+    }
+
+    fn grow(&mut self) {
+        let larger = vec![Slot::default(); self.slots.len() * 2];
+        for slot in std::mem::replace(&mut self.slots, larger) {
+            if slot.number != 0 {
+                let at = self.probe(slot.hash, |_| false);
+                self.slots[at] = slot;
+            }
+        }
+    }
+
+    fn hash(&self, key: &Key) -> u32 {
+        (u128::from_le_bytes(*key).wrapping_mul(self.factor) >> 96) as u32
+    }
+}
+
+impl Default for Changes {
+    fn default() -> Self {
+        Self::new()
+    }
+}
+
+impl FromIterator<Change> for Changes {
+    fn from_iter<I: IntoIterator<Item = Change>>(all: I) -> Self {
+        let mut changes = Self::new();
+        for (key, entry) in all {
+            changes.insert(key, entry);
+        }
+        changes
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use machine::ledger::State;
+
+    use super::*;
+
+    #[test]
+    fn each_key_is_listed_once_with_its_last_change() {
+        // With the factors 1 and `u128::MAX` these keys collide in the first slot and in the last one.
+        for factor in [Changes::new().factor, 1, u128::MAX] {
+            let (mut changes, mut model) = (Changes::new(), BTreeMap::new());
+            changes.factor = factor;
+            for holder in 0..2_000_u64 {
+                let key = u128::from(holder * 7 % 600 + 1).to_le_bytes();
+                assert_eq!(
+                    changes.get(&key).map(|(_, entry)| entry),
+                    model.get(&key),
+                    "{holder}"
+                );
+                let entry = Entry {
+                    identity: 0,
+                    version: 1,
+                    state: State::Pending { holder },
+                };
+                let entry = (!holder.is_multiple_of(7)).then_some(entry);
+                changes.insert(key, entry);
+                model.insert(key, entry);
+            }
+            let mut listed = changes.list().to_vec();
+            listed.sort_unstable_by_key(|(key, _)| *key);
+            assert_eq!(listed, Vec::from_iter(model));
+        }
+    }
+}
