@@ -231,6 +231,7 @@ impl Worker for Driver {
         }
         self.write(now_ms);
         self.context.links.pressure().disk().count(bytes);
+        self.context.links.background().wrote(bytes);
         self.context.links.answer(&mut self.outbox);
         if !steps.is_empty() {
             self.run_steps(steps);

@@ -1,11 +1,15 @@
 //! Where hosts put what a session has to hear. One lock and one wake-up per batch, not per message.
 
-use std::collections::HashMap;
-use std::sync::Arc;
+mod stopwatch;
 
+use std::collections::HashMap;
+use std::sync::{Arc, OnceLock};
+
+use broker_runtime::background::Background;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot};
 
+use self::stopwatch::Stopwatch;
 use super::budget::{Budget, Share};
 use super::pack::{Packs, kept_bytes};
 use super::protocol::{Delivered, Reply, Response};
@@ -21,6 +25,8 @@ pub(crate) struct Mailbox {
     waiting: Mutex<Vec<Waiting>>,
     arrived: Notify,
     calls: Mutex<Calls>,
+    /// Only in the session of a client.
+    stopwatch: OnceLock<Stopwatch>,
 }
 
 pub(crate) struct Waiting {
@@ -48,6 +54,19 @@ impl Mailbox {
             waiting: Mutex::default(),
             arrived: Notify::new(),
             calls: Mutex::default(),
+            stopwatch: OnceLock::new(),
+        }
+    }
+
+    /// From now on, `background` hears how long publishes wait.
+    pub(crate) fn report_to(&self, background: Background) {
+        self.stopwatch.get_or_init(|| Stopwatch::new(background));
+    }
+
+    /// The publish with this number is handed on, and will be answered here.
+    pub(crate) fn expect_answer(&self, publish: u64) {
+        if let Some(stopwatch) = self.stopwatch.get() {
+            stopwatch.start(publish);
         }
     }
 
@@ -55,6 +74,9 @@ impl Mailbox {
     pub(crate) fn put(&self, responses: impl IntoIterator<Item = Response>) {
         let mut waiting = self.waiting.lock();
         for response in responses {
+            if let Some(stopwatch) = self.stopwatch.get() {
+                stopwatch.hear(&response);
+            }
             match response {
                 Response::Called { call, reply } => self.answer(call, reply),
                 mut response => {

@@ -390,6 +390,7 @@ impl StateMachine for Shard {
         self.publish_outlook(entry.now_ms);
         let entry_bytes = entry.commands.iter().map(Bytes::len).sum();
         self.links.pressure().disk().count(entry_bytes);
+        self.links.background().wrote(entry_bytes);
         Ok(replies)
     }
 

@@ -192,6 +192,10 @@ impl Remote {
 
     /// Gives the batch back when its link has ended.
     pub(crate) fn send(&self, host: Host, batch: Batch) -> Option<Batch> {
+        // A member of a shard reports the bytes when it applies them.
+        if !matches!(host, Host::Shard(shard) if self.0.shards.group(shard).is_some()) {
+            self.0.links.background().wrote(batch.permit.bytes());
+        }
         let at = clock::now();
         let sent = self.link(host).batches.send(Sent { at, batch });
         sent.err().map(|refused| refused.0.batch)

@@ -352,6 +352,12 @@ impl Session {
         self.shared.moves_messages.store(true, Ordering::Relaxed);
     }
 
+    /// This session's publishes are a client's. Background work yields when their answers get slower.
+    pub fn mark_as_live(&self) {
+        let background = self.links.background().clone();
+        self.shared.mailbox.report_to(background);
+    }
+
     /// A queue that a restore is filling takes this session's publishes, and refuses those of all others.
     pub fn mark_as_restoring(&mut self) {
         self.is_restoring = true;

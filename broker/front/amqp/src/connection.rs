@@ -122,6 +122,10 @@ async fn open(
     if let Some(wait_max) = front.config.publish_wait_max {
         session.wait_at_most(wait_max);
     }
+    if is_tcp {
+        // The others are this broker's shovels.
+        session.mark_as_live();
+    }
     if front.config.nacks_count {
         session.count_requeues_by_default();
     }

@@ -63,6 +63,9 @@ impl Session {
                 && matches!(self.links.host(queue), Host::Driver(_))
         };
         let copies = Copies::among(queues.iter().filter(is_here).map(|queue| queue.id));
+        if !queues.is_empty() {
+            self.shared.mailbox.expect_answer(first);
+        }
         for queue in &queues {
             if closed.contains(&queue.id) {
                 self.open_publishes();

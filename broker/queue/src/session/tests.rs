@@ -90,3 +90,23 @@ fn what_a_get_brings_is_held_before_its_caller_looks() {
     links.respond(session.shared.key, vec![Response::Called { call, reply }]);
     assert_eq!(held(&session), [7]);
 }
+
+#[tokio::test(start_paused = true)]
+async fn only_the_confirms_of_a_live_session_limit_background_work() {
+    for is_live in [false, true] {
+        let (links, mut session, _) = consumer();
+        if is_live {
+            session.mark_as_live();
+        }
+        let (channel, queue) = (
+            session.open_channel(),
+            queue_of(ShardId(0), 1, Table::new()),
+        );
+        session.publish(channel, Some(1), &[queue], Message::default());
+        session.seal();
+        let confirmed = Response::Confirmed { publishes: vec![1] };
+        links.respond(session.shared.key, vec![confirmed]);
+        tokio::time::advance(Duration::from_millis(200)).await;
+        assert_eq!(links.background().limit().is_some(), is_live);
+    }
+}

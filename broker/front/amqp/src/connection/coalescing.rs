@@ -4,6 +4,7 @@
 //! socket's low-water mark for a moment, and the kernel gathers the frames without a wake-up. [`policy`] decides when.
 
 mod policy;
+mod steady;
 
 use std::io;
 
@@ -102,10 +103,10 @@ impl Connection {
 
 /// `None` is a channel that has closed.
 impl Sender for Option<&Channel> {
-    fn has_unconfirmed(&self) -> bool {
-        self.is_some_and(|channel| match &channel.mode {
-            Mode::Confirm(confirms) => confirms.open_len() > 0,
-            Mode::Plain | Mode::Transaction(_) => false,
+    fn unconfirmed(&self) -> usize {
+        self.map_or(0, |channel| match &channel.mode {
+            Mode::Confirm(confirms) => confirms.open_len(),
+            Mode::Plain | Mode::Transaction(_) => 0,
         })
     }
 

@@ -3,6 +3,7 @@
 //! A hold must not stall a client that waits for the broker. So it starts only where the client has reason to send more:
 //!
 //! - A publisher is held while earlier publishes are unconfirmed. Its next messages would wait for the next sync anyway.
+//! - A publisher that keeps its own pace is held beyond its confirms. [`Steady`] finds it.
 //! - A consumer is held for a quarter of its window. It has the other deliveries to work on.
 //!
 //! The broker cannot see every dependency of a client. So a hold that gathers few frames is
@@ -11,6 +12,8 @@
 use std::time::Duration;
 
 use tokio::time::Instant;
+
+use super::steady::Steady;
 
 /// The longest hold. Timers end with a whole millisecond, so a hold may take up to one more.
 pub(super) const HOLD_MAX: Duration = Duration::from_millis(1);
@@ -40,7 +43,7 @@ pub(super) struct Frames {
 
 /// The channel of the last publish or acknowledgement.
 pub(super) trait Sender {
-    fn has_unconfirmed(&self) -> bool;
+    fn unconfirmed(&self) -> usize;
     /// Deliveries that the client can acknowledge before it needs the broker to read an acknowledgement.
     fn window(&self) -> usize;
 }
@@ -67,6 +70,7 @@ pub(super) struct Policy {
     backoff: u32,
     /// The backoff after the next poor hold.
     next_backoff: u32,
+    steady: Steady,
 }
 
 impl Default for Policy {
@@ -76,6 +80,7 @@ impl Default for Policy {
             awaited: None,
             backoff: BACKOFF_FIRST,
             next_backoff: 1,
+            steady: Steady::default(),
         }
     }
 }
@@ -89,6 +94,18 @@ impl Policy {
     pub(super) fn read(&mut self, frames: Frames, sender: &impl Sender, now: Instant) -> bool {
         self.hold = None;
         let run = frames.run();
+        match run {
+            Some((Kind::Publishes, count)) => {
+                if self.steady.read(count, sender.unconfirmed(), now) {
+                    let (mark_bytes, until) = (MARK_BYTES_MAX, now + HOLD_MAX);
+                    self.hold = Some(Hold { mark_bytes, until });
+                    // No confirm ends this hold, and it starts no backoff.
+                    self.awaited = None;
+                    return count >= FRAMES_MIN;
+                }
+            }
+            Some((Kind::Acks, _)) | None => self.steady.interrupt(now),
+        }
         let was_useful = self.awaited.take().is_some_and(|awaited| {
             let is_useful = run.is_some_and(|(kind, count)| kind == awaited && count >= FRAMES_MIN);
             self.adapt_backoff(is_useful);
@@ -111,7 +128,7 @@ impl Policy {
 
     /// The connection was woken without a whole method to read.
     pub(super) fn woken(&mut self, sender: &impl Sender, now: Instant) {
-        let is_confirmed = self.awaited == Some(Kind::Publishes) && !sender.has_unconfirmed();
+        let is_confirmed = self.awaited == Some(Kind::Publishes) && sender.unconfirmed() == 0;
         self.hold.take_if(|hold| is_confirmed || hold.until <= now);
     }
 
@@ -131,7 +148,7 @@ impl Policy {
 
 fn mark_bytes(kind: Kind, sender: &impl Sender) -> Option<usize> {
     match kind {
-        Kind::Publishes => sender.has_unconfirmed().then_some(MARK_BYTES_MAX),
+        Kind::Publishes => (sender.unconfirmed() > 0).then_some(MARK_BYTES_MAX),
         Kind::Acks => {
             let acks = sender.window() / 4;
             (acks >= FRAMES_MIN).then(|| acks.saturating_mul(ACK_BYTES).min(MARK_BYTES_MAX))

@@ -4,12 +4,12 @@ use super::*;
 
 #[derive(Clone, Copy)]
 struct Client {
-    unconfirmed: bool,
+    unconfirmed: usize,
     window: usize,
 }
 
 impl Sender for Client {
-    fn has_unconfirmed(&self) -> bool {
+    fn unconfirmed(&self) -> usize {
         self.unconfirmed
     }
 
@@ -19,12 +19,12 @@ impl Sender for Client {
 }
 
 const BUSY: Client = Client {
-    unconfirmed: true,
+    unconfirmed: 1,
     window: 300,
 };
 
 const CONFIRMED: Client = Client {
-    unconfirmed: false,
+    unconfirmed: 0,
     ..BUSY
 };
 
@@ -72,6 +72,27 @@ fn a_publisher_is_held_only_while_it_has_unconfirmed_publishes() {
     policy.woken(&BUSY, now);
     assert_eq!(policy.hold().unwrap().mark_bytes, MARK_BYTES_MAX);
     policy.woken(&CONFIRMED, now);
+    assert_eq!(policy.hold(), None);
+}
+
+#[test]
+fn a_publisher_at_its_own_pace_is_held_beyond_its_confirms_until_the_time_is_up() {
+    let (mut policy, mut now) = (Policy::default(), Instant::now());
+    // The first read shows its window. Reads at 5,000/s follow for 120 ms.
+    for unconfirmed in std::iter::once(100).chain([2; 600]) {
+        now += Duration::from_micros(200);
+        policy.read(
+            frames(1, 0, 0),
+            &Client {
+                unconfirmed,
+                ..BUSY
+            },
+            now,
+        );
+    }
+    policy.woken(&CONFIRMED, now);
+    assert_eq!(policy.hold().unwrap().until, now + HOLD_MAX);
+    policy.woken(&CONFIRMED, now + HOLD_MAX);
     assert_eq!(policy.hold(), None);
 }
 
