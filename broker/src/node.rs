@@ -96,6 +96,8 @@ pub fn run(config: Config) -> BoxFuture<'static, anyhow::Result<End>> {
         config.log_warnings();
         if broker_config::available::memory_bytes() < SMALL_MEMORY_BYTES {
             broker_runtime::trim::map_large_blocks();
+        } else {
+            broker_runtime::trim::keep_request_buffers();
         }
         let sockets = Sockets::bind(&config).await?;
         let mut node = tokio::select! {

@@ -383,7 +383,7 @@ impl Segment {
             (slot, Some(this)) => Indexes::loaded(slot, this)?,
             (slot, None) => slot.get_or_insert_with(|| Indexes::empty(self)),
         };
-        f(indexes).map_err(Error::io("use index of", self.path()))
+        f(indexes).map_err(|e| Error::io("use index of", self.path())(e))
     }
 }
 

@@ -3,7 +3,7 @@
 use std::{
     collections::VecDeque,
     sync::{
-        Arc, Mutex, PoisonError, RwLock, Weak,
+        Arc, Mutex, MutexGuard, PoisonError, RwLock, Weak,
         atomic::{AtomicU64, AtomicUsize, Ordering},
     },
 };
@@ -29,9 +29,13 @@ pub struct Budget {
     logs: AtomicUsize,
     /// Batches kept so far.
     clock: AtomicU64,
+    /// No tail is locked by the holder of this lock.
     tails: Mutex<Tails>,
+    /// Held while [`Self::relieve`] has taken the tails out.
+    relieving: Mutex<()>,
 }
 
+/// The tails that got a batch since [`Budget::relieve`] last found them empty. Idle logs cost it nothing.
 #[derive(Debug, Default)]
 struct Tails {
     all: Vec<Weak<RwLock<Tail>>>,
@@ -46,6 +50,8 @@ pub(crate) struct Tail {
     bytes: usize,
     batches: VecDeque<Kept>,
     budget: Arc<Budget>,
+    /// This tail, while it is not among the budget's [`Tails`].
+    unlisted: Option<Weak<RwLock<Tail>>>,
 }
 
 #[derive(Debug)]
@@ -73,24 +79,30 @@ impl Budget {
             logs: AtomicUsize::new(0),
             clock: AtomicU64::new(0),
             tails: Mutex::default(),
+            relieving: Mutex::default(),
         }
     }
 
     /// The tail of another log, of at most `bytes_max`.
     pub(crate) fn tail(self: &Arc<Self>, bytes_max: usize) -> Arc<RwLock<Tail>> {
-        let tail = Arc::new(RwLock::new(Tail {
-            bytes_max: bytes_max.min(self.bytes_max),
-            bytes: 0,
-            batches: VecDeque::new(),
-            budget: self.clone(),
-        }));
-        let mut tails = self.tails.lock().unwrap_or_else(PoisonError::into_inner);
+        Arc::new_cyclic(|this| {
+            RwLock::new(Tail {
+                bytes_max: bytes_max.min(self.bytes_max),
+                bytes: 0,
+                batches: VecDeque::new(),
+                budget: self.clone(),
+                unlisted: Some(this.clone()),
+            })
+        })
+    }
+
+    fn list(&self, tail: Weak<RwLock<Tail>>) {
+        let mut tails = lock(&self.tails);
         if tails.all.len() >= tails.look_at {
             tails.all.retain(|tail| tail.strong_count() > 0);
             tails.look_at = 2 * tails.all.len() + 16;
         }
-        tails.all.push(Arc::downgrade(&tail));
-        tail
+        tails.all.push(tail);
     }
 
     /// Drops the oldest batches of all logs until a quarter is free, if there are too many. To be called with no
@@ -99,25 +111,31 @@ impl Budget {
         if self.used_bytes() <= self.bytes_max {
             return;
         }
-        // Held for a moment only, by a log that opens or another append that is here: the next one looks again.
-        let Ok(tails) = self.tails.try_lock() else {
+        let _turn = lock(&self.relieving);
+        // Another append may have made room meanwhile.
+        if self.used_bytes() <= self.bytes_max {
             return;
-        };
-        let alive: Vec<_> = tails.all.iter().filter_map(Weak::upgrade).collect();
-        drop(tails);
+        }
         let now = self.clock.load(Ordering::Relaxed);
-        let oldest = alive.iter().filter_map(|tail| {
-            let tail = tail.read().unwrap_or_else(PoisonError::into_inner);
-            tail.batches.front().map(|kept| kept.at)
-        });
-        let mut before = oldest.min().unwrap_or(now);
+        let listed = std::mem::take(&mut lock(&self.tails).all);
+        let mut filled: Vec<_> = listed
+            .into_iter()
+            .filter_map(|tail| Some((trim(&tail, 0)?, tail)))
+            .collect();
+        let mut before = filled.iter().map(|(at, _)| *at).min().unwrap_or(now);
         while before < now && self.used_bytes() > self.bytes_max / 4 * 3 {
             before += (now - before).div_ceil(4);
-            for tail in &alive {
-                let mut tail = tail.write().unwrap_or_else(PoisonError::into_inner);
-                tail.drop_before(before);
-            }
+            filled.retain_mut(|(oldest, tail)| {
+                if *oldest >= before {
+                    return true;
+                }
+                let left = trim(tail, before);
+                *oldest = left.unwrap_or(now);
+                left.is_some()
+            });
         }
+        let filled = filled.into_iter().map(|(_, tail)| tail);
+        lock(&self.tails).all.extend(filled);
     }
 
     /// Bytes that all tails hold now.
@@ -126,11 +144,31 @@ impl Budget {
     }
 }
 
+/// Drops the batches of a listed tail that are older than `before`, and gives the time of the oldest that is left.
+/// With `None` the caller must take the tail off the list: it is closed, or lists itself at its next batch.
+fn trim(listed: &Weak<RwLock<Tail>>, before: u64) -> Option<u64> {
+    let alive = listed.upgrade()?;
+    let mut tail = alive.write().unwrap_or_else(PoisonError::into_inner);
+    tail.drop_before(before);
+    let oldest = tail.batches.front().map(|kept| kept.at);
+    if oldest.is_none() {
+        tail.unlisted = Some(listed.clone());
+    }
+    oldest
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
 // === impl Tail ===
 
 impl Tail {
     /// Adds the batch that was just written and drops the oldest ones beyond the log's own bound.
     pub(crate) fn push(&mut self, header: &Header, bytes: Bytes) {
+        if let Some(this) = self.unlisted.take() {
+            self.budget.list(this);
+        }
         self.add(bytes.len());
         if self.batches.is_empty() {
             self.budget.logs.fetch_add(1, Ordering::Relaxed);
@@ -269,10 +307,28 @@ mod tests {
     }
 
     #[test]
+    fn making_room_looks_only_at_logs_that_keep_a_batch() {
+        let bytes = one(0, 0, 0).len();
+        let budget = Arc::new(Budget::new(8 * bytes));
+        let tails: Vec<_> = (0..1000).map(|_| budget.tail(1 << 20)).collect();
+        let listed = || budget.tails.lock().unwrap().all.len();
+        assert_eq!(listed(), 0);
+        // In the second round each tail has been taken off the list, and must come back.
+        for round in 0..2 {
+            for tail in &tails {
+                push(tail, one(round, 0, 0));
+                budget.relieve();
+                assert!(budget.used_bytes() <= 8 * bytes);
+                assert_eq!(listed(), budget.used_bytes() / bytes);
+            }
+        }
+    }
+
+    #[test]
     fn closed_logs_are_forgotten() {
         let budget = Arc::new(Budget::default());
         for _ in 0..1000 {
-            drop(budget.tail(0));
+            push(&budget.tail(0), one(0, 0, 0));
         }
         assert!(budget.tails.lock().unwrap().all.len() < 40);
     }

@@ -68,9 +68,41 @@ pub fn map_large_blocks() {
 #[cfg(not(all(target_os = "linux", target_env = "gnu")))]
 pub fn map_large_blocks() {}
 
+/// Lets each thread's arena keep 4 MiB of freed memory at its end, so that the next requests are read into mapped pages.
+///
+/// The C library keeps twice the size of the largest mapped block that was freed. Requests of 200 KB leave that at 400 KB,
+/// which is less than one producer has in flight. `mallopt` would stop the threshold from rising for larger blocks.
+pub fn keep_request_buffers() {
+    drop(std::hint::black_box(Vec::<u8>::with_capacity(2 << 20)));
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// The page faults of this thread that needed no disk.
+    #[cfg(all(target_os = "linux", target_env = "gnu"))]
+    fn page_faults() -> Option<usize> {
+        let stat = std::fs::read_to_string("/proc/thread-self/stat").ok()?;
+        let (_, fields) = stat.rsplit_once(") ")?;
+        fields.split(' ').nth(7)?.parse().ok()
+    }
+
+    #[test]
+    #[cfg(all(target_os = "linux", target_env = "gnu"))]
+    fn buffers_of_requests_in_flight_are_not_faulted_in_again() {
+        const REQUEST_BYTES: usize = 200_000;
+        const IN_FLIGHT: usize = 5;
+        keep_request_buffers();
+        let before = page_faults();
+        for _ in 0..200 {
+            let requests = [(); IN_FLIGHT].map(|()| vec![1_u8; REQUEST_BYTES]);
+            drop(std::hint::black_box(requests));
+        }
+        let faults = page_faults().zip(before).map(|(now, before)| now - before);
+        let pages = IN_FLIGHT * REQUEST_BYTES / 4096;
+        assert!(faults.is_some_and(|n| n < 20 * pages), "{faults:?}");
+    }
 
     #[test]
     fn memory_is_given_back_once_after_a_peak() {
