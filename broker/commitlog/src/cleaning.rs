@@ -98,18 +98,34 @@ impl Cleaning {
     ///
     /// # Errors
     /// [`Error::Io`], or [`Error::Corrupt`] for a damaged segment that has needed records. The log is unchanged.
-    pub fn run(mut self, needed: &dyn Needed, stop: &AtomicBool) -> Result<Option<Cleaned>, Error> {
+    pub fn run(self, needed: &dyn Needed, stop: &AtomicBool) -> Result<Option<Cleaned>, Error> {
+        self.run_paced(needed, stop, &|_| ())
+    }
+
+    /// As [`Self::run`]. `after_read` hears the size of each batch that is read, and may block. It is not called once the
+    /// disk has no room for an ordinary step.
+    ///
+    /// # Errors
+    /// As [`Self::run`].
+    pub fn run_paced(
+        mut self,
+        needed: &dyn Needed,
+        stop: &AtomicBool,
+        after_read: &dyn Fn(usize),
+    ) -> Result<Option<Cleaned>, Error> {
         if let Some(sync) = self.sync.take() {
             sync.run()?;
         }
-        let step = Step {
+        let mut step = Step {
             task: &self,
             needed,
             stop,
+            after_read,
         };
         let mut outcome = step.rewrite();
         if outcome.as_ref().is_err_and(Error::is_out_of_space) {
             install::abandon(&self.shared.dir)?;
+            step.after_read = &|_| ();
             outcome = match step.make_room() {
                 Ok(None) if !stop.load(Ordering::Relaxed) => outcome,
                 made => made,
@@ -133,6 +149,7 @@ struct Step<'a> {
     task: &'a Cleaning,
     needed: &'a dyn Needed,
     stop: &'a AtomicBool,
+    after_read: &'a dyn Fn(usize),
 }
 
 impl Step<'_> {
@@ -287,6 +304,7 @@ impl Step<'_> {
         let mut outcome = Ok(true);
         let walked = scan::batches(segment, 0, |batch, _| {
             outcome = visit(batch);
+            (self.after_read)(batch.bytes.len());
             match outcome {
                 Ok(true) if !self.stop.load(Ordering::Relaxed) => ControlFlow::Continue(()),
                 _ => ControlFlow::Break(()),

@@ -57,6 +57,14 @@ pub trait Disk: Send + Sync + Debug {
             _ => Ok(()),
         }
     }
+
+    /// As [`Self::remove`], for a file whose segment has no reader left. The disk may shorten it first.
+    ///
+    /// # Errors
+    /// As [`Self::remove`].
+    fn remove_unread(&self, path: &Path) -> io::Result<()> {
+        self.remove(path)
+    }
 }
 
 /// The operating system's.

@@ -17,7 +17,7 @@ mod truncate;
 use std::{
     collections::VecDeque,
     path::{Path, PathBuf},
-    sync::{Arc, PoisonError, atomic::Ordering},
+    sync::{Arc, PoisonError, Weak, atomic::Ordering},
 };
 
 use model::Offset;
@@ -26,6 +26,9 @@ use crate::{
     Config, Error, Reader, Recovered, SyncTask, checkpoint, descriptors::Closable, reader::Shared,
     recovery, segment::Segment, segment_list::SegmentList, sync::Asked,
 };
+
+/// A renamed file, when to remove it, and its segment if that is known.
+type Retired = (PathBuf, Option<i64>, Option<Weak<Segment>>);
 
 /// A log opened for writing. Dropping it loses nothing that was written, but only [`Self::close`]
 /// makes the next start quick.
@@ -50,7 +53,7 @@ pub struct Log {
     /// Newest timestamp of the active segment's first batch.
     active_first_ms: Option<i64>,
     /// Renamed files and when to remove them; the time is set by the next look at the clock.
-    retired: Vec<(PathBuf, Option<i64>)>,
+    retired: Vec<Retired>,
     /// Below it each key is there once, where the log is compacted.
     compacted_to: Offset,
     /// Segments that have left the log and whose files could not be renamed yet, oldest first.

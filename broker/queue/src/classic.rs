@@ -117,6 +117,7 @@ pub(crate) struct Context {
 pub(crate) fn resources(config: &super::Config) -> Resources {
     Resources {
         descriptors: Arc::new(Descriptors::new(config.open_files_max)),
+        disk: Arc::new(super::pacing::GradualDisk),
         ..Resources::default()
     }
 }

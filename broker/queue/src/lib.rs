@@ -39,6 +39,7 @@ mod metrics;
 mod moving;
 mod outbox;
 mod owner;
+mod pacing;
 mod policies;
 mod pressure;
 mod progress;

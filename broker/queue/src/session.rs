@@ -5,6 +5,7 @@
 
 mod attached;
 mod calls;
+mod drains;
 mod events;
 mod gathered;
 mod packing;

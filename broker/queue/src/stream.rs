@@ -14,6 +14,7 @@ mod appends;
 mod consumer;
 mod declaration;
 mod filter;
+mod lag;
 mod partitioner;
 mod provisional;
 mod reader;

@@ -1,10 +1,12 @@
-//! How much room a file system has.
+//! How much room a file system has, and how large files leave it.
 
+mod gradual;
 mod schedule;
 
 use std::io;
 use std::path::Path;
 
+pub use gradual::remove_gradually;
 pub use schedule::CheckSchedule;
 
 /// Files that must be left to be made: a segment takes three, and every small file one more while it is replaced.

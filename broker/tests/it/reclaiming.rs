@@ -7,6 +7,7 @@ use std::time::Duration;
 use amqp_wire::method::{Method, basic, confirm, connection, queue};
 use amqp_wire::{Properties, Table};
 use api::client::Admin;
+use broker_runtime::background::Kind;
 use tokio::time::{sleep, timeout};
 
 use crate::amqp_client::Client;
@@ -140,6 +141,37 @@ async fn an_old_message_of_a_classic_queue_pins_no_later_ones() {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_old_message_of_a_quorum_queue_pins_no_later_ones_on_any_member() {
     an_old_message_pins_no_later_ones(3, "quorum").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_pass_pauses_only_beside_live_traffic() {
+    let pauses = async |kind: &str, is_pinned: bool| {
+        let cluster = Cluster::start_with(1, &[], SETTINGS).await;
+        let background = cluster.metadata(0).background().clone();
+        let (mut client, mut holder) = (publisher(&cluster).await, connect(&cluster, 0).await);
+        declare(&mut client, "work", kind).await;
+        assert!(is_confirm(&send(&mut client, "work", b"old").await));
+        assert_eq!(get(&mut holder, "work", false).await.unwrap(), b"old");
+        fill(&mut client, "work", 80).await;
+        if is_pinned {
+            background.pin_lowest();
+        } else {
+            background.enable(false);
+        }
+        assert_eq!(drain(&mut client, "work").await, 80);
+        let cleans = async {
+            while background.usage(Kind::Compaction).bytes == 0 {
+                sleep(Duration::from_millis(100)).await;
+            }
+        };
+        timeout(LONG, cleans).await.unwrap();
+        background.usage(Kind::Compaction).paused > Duration::ZERO
+    };
+    for kind in ["classic", "quorum"] {
+        for is_pinned in [false, true] {
+            assert_eq!(Box::pin(pauses(kind, is_pinned)).await, is_pinned, "{kind}");
+        }
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

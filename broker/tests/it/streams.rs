@@ -1,5 +1,6 @@
 //! One log, two doors: AMQP clients and Kafka clients on the same partitions.
 
+mod behind;
 mod elsewhere;
 mod filtered;
 mod forged;

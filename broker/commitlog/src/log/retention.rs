@@ -154,12 +154,17 @@ impl Log {
         let mut failed = self.set_aside_waiting().pop().map(|(_, error)| error);
         let delay = self.config.delete_delay_ms;
         let disk = &*self.reader.shared.disk;
-        self.retired.retain_mut(|(path, due)| {
+        self.retired.retain_mut(|(path, due, segment)| {
             let due = *due.get_or_insert(now_ms.saturating_add(delay));
             if due > now_ms {
                 return true;
             }
-            match disk.remove(path) {
+            let removed = if segment.as_ref().is_some_and(|of| of.strong_count() == 0) {
+                disk.remove_unread(path)
+            } else {
+                disk.remove(path)
+            };
+            match removed {
                 Ok(()) => false,
                 Err(e) => {
                     failed = Some(Error::io("remove", path.clone())(e));
@@ -174,7 +179,7 @@ impl Log {
     pub(super) fn remove(&mut self, files: Vec<PathBuf>) {
         for path in files {
             if self.shared().disk.remove(&path).is_err() {
-                self.retired.push((path, None));
+                self.retired.push((path, None, None));
             }
         }
     }
@@ -235,7 +240,8 @@ impl Log {
         let mut failed = Vec::new();
         self.dirty_directory |= !self.to_retire.is_empty();
         self.to_retire.retain(|segment| {
-            let retired = segment.retire(|name| self.retired.push((name, None)));
+            let weak = || Some(Arc::downgrade(segment));
+            let retired = segment.retire(|name| self.retired.push((name, None, weak())));
             retired
                 .map_err(|error| failed.push((segment.base, error)))
                 .is_err()

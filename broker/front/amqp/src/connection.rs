@@ -118,7 +118,8 @@ async fn open(
             return None;
         }
     };
-    let (mut session, events) = front.queues.open();
+    let (mut session, mut events) = front.queues.open();
+    events.pace_drains(session.caller());
     if let Some(wait_max) = front.config.publish_wait_max {
         session.wait_at_most(wait_max);
     }

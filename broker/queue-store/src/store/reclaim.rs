@@ -56,6 +56,11 @@ impl Step {
     pub fn run(self, stop: &AtomicBool) -> Outcome {
         Outcome(self.cleaning.run(&self.live, stop))
     }
+
+    /// See [`Cleaning::run_paced`].
+    pub fn run_paced(self, stop: &AtomicBool, after_read: &dyn Fn(usize)) -> Outcome {
+        Outcome(self.cleaning.run_paced(&self.live, stop, after_read))
+    }
 }
 
 impl Store {

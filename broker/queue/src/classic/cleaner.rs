@@ -9,6 +9,7 @@ use std::thread::{self, JoinHandle};
 use commitlog::Reserve;
 
 use super::{Context, Driver, Input};
+use crate::pacing::CleaningPace;
 use crate::protocol::QueueId;
 use crate::store::reclaim::{Outcome, Step};
 
@@ -72,6 +73,7 @@ impl Cleaner {
         &mut self,
         queue: QueueId,
         step: Step,
+        pace: CleaningPace,
         driver: Option<Sender<Input>>,
     ) -> std::io::Result<()> {
         let (stop, (done, outcome)) = (Arc::new(AtomicBool::new(false)), mpsc::channel());
@@ -79,8 +81,9 @@ impl Cleaner {
         let thread = thread::Builder::new()
             .name("queue-cleaner".to_owned())
             .spawn(move || {
+                let after_read = |bytes| pace.after_read(bytes, &is_stopped);
                 // Either receiver is gone if the driver has stopped the step.
-                drop(done.send(step.run(&is_stopped)));
+                drop(done.send(step.run_paced(&is_stopped, &after_read)));
                 drop(driver.map(|driver| driver.send(Input::Cleaned)));
             })?;
         self.running = Some(Running {
@@ -151,7 +154,8 @@ impl Driver {
                 .get(self.context.index)
                 .cloned();
             let step = step.with_reserve(self.context.reserve());
-            if let Err(error) = self.cleaner.start(id, step, driver) {
+            let pace = CleaningPace::new(&self.context.links);
+            if let Err(error) = self.cleaner.start(id, step, pace, driver) {
                 tracing::warn!(queue = id, %error, "no thread can clean a queue's log; it is tried again");
             }
         }

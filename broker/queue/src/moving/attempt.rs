@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use broker_runtime::background::{Kind, Pacer};
 use broker_runtime::clock::{now, sleep, timeout};
 use futures::future::join_all;
 use machine::metadata::image::Queue;
@@ -108,11 +109,14 @@ impl Attempt<'_> {
         let bytes = self.home.begin_leaving().await?;
         let mut pause = self.send(Piece::Begin { bytes }).await?;
         let (mut caught_up_at, mut reported_at) = (None, now());
+        let mut pacer = self.links.background().pacer(Kind::Rebalance);
         loop {
             self.await_turn(pause).await?;
             let (part, progress) = self.home.read(self.part_bytes()).await?;
             let syncs = progress != Progress::Behind;
+            let bytes = part.bytes();
             pause = self.send(Piece::Messages { part, syncs }).await?;
+            self.pace(&mut pacer, bytes, progress).await;
             match progress {
                 Progress::CaughtUp => return Ok(()),
                 Progress::AwaitsLetters => {
@@ -130,6 +134,16 @@ impl Attempt<'_> {
                 }
                 Progress::Behind => {}
             }
+        }
+    }
+
+    /// Yields to live traffic after a part. A copy that has caught up does not wait, because it would fall behind again.
+    async fn pace(&self, pacer: &mut Pacer, bytes: usize, progress: Progress) {
+        // A move may be what ends a disk alarm.
+        if progress == Progress::Behind && !self.links.pressure().lacks_disk() {
+            pacer.pace(bytes).await;
+        } else {
+            pacer.count(bytes);
         }
     }
 

@@ -50,7 +50,7 @@ impl DiskUse {
     }
 
     /// `None` if the disk does not answer, or the broker stops.
-    pub(super) async fn is_short(&self, links: &Weak<Links>, dir: &Path) -> Option<bool> {
+    pub(crate) async fn is_short(&self, links: &Weak<Links>, dir: &Path) -> Option<bool> {
         let (reserve_bytes, is_wal_full) = links.upgrade().map(|links| {
             let reserve_bytes = links.disk_free_bytes_min().load(Ordering::Relaxed);
             (reserve_bytes, links.is_wal_full())

@@ -8,13 +8,15 @@ pub(super) mod reclaim;
 
 use std::io;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
-use commitlog::{Log, Reader, Shutdown};
+use commitlog::{Log, Reader, Resources, Shutdown};
 use parking_lot::{Mutex, RwLock};
 
 use self::reclaim::Snapshots;
 use crate::cache::Cache;
+use crate::pacing::GradualDisk;
 use crate::pack::Packed;
 use crate::store::read_ahead::Extent;
 use crate::store::record::{self, Batches, Unwritten};
@@ -206,6 +208,10 @@ impl BodyLog {
             tail_bytes_max: 0,
             // It is never closed in order: its end is that of the last snapshot.
             opened_after: Shutdown::Unclean,
+            resources: Resources {
+                disk: Arc::new(GradualDisk),
+                ..Resources::default()
+            },
             ..commitlog::Config::default()
         };
         let (mut log, _) = Log::open(&self.dir, config).map_err(failed)?;

@@ -20,6 +20,7 @@ use super::body_log::reclaim::Usage;
 use super::body_log::{BodyLog, SEGMENT_BYTES};
 use super::{Shard, snapshot};
 use crate::garbage::{Estimate, busy_slack_bytes};
+use crate::pacing::CleaningPace;
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 /// A pass that has failed may have read a whole segment.
@@ -101,6 +102,7 @@ pub(crate) fn whole_bytes(shard: &Shard) -> u64 {
 pub(crate) struct Reclaimer {
     shard: ShardId,
     log: Arc<BodyLog>,
+    pace: CleaningPace,
     /// [`Footprint::added_bytes`] at the last check.
     added_bytes: u64,
     /// [`Plan::frees_bodies`] of the last check.
@@ -118,6 +120,7 @@ impl Reclaimer {
         Self {
             shard: shard.id,
             log: shard.log.clone(),
+            pace: CleaningPace::new(&shard.links),
             added_bytes: 0,
             frees_bodies: false,
             damaged_from: None,
@@ -142,7 +145,8 @@ impl Reclaimer {
 
     async fn free_bodies(&mut self) {
         let (log, turn) = (self.log.clone(), self.turn.lock().await);
-        let freed = spawn_blocking(move || log.reclaim()).await;
+        let pace = self.pace.clone();
+        let freed = spawn_blocking(move || log.reclaim(&pace)).await;
         drop(turn);
         if let Ok(Err(error)) = freed {
             tracing::warn!(shard = %self.shard, error = &error as &dyn std::error::Error, "settled messages of a shard remain on the disk");

@@ -7,7 +7,8 @@ use broker_runtime::clock::{now, sleep_until};
 use broker_runtime::task::fair_select;
 use machine::metadata::image::Queue;
 
-use super::{Consumer, Event, Shared, delivery};
+use super::drains::Drains;
+use super::{Caller, Consumer, Event, Shared, delivery};
 use crate::budget::Share;
 use crate::links::{Batch, Host, Links};
 use crate::mailbox::Waiting;
@@ -19,6 +20,7 @@ pub struct Events {
     links: Arc<Links>,
     /// What the front was given last and is now on its socket.
     unwritten: BTreeMap<u32, Unwritten>,
+    drains: Option<Drains>,
 }
 
 #[derive(Default)]
@@ -34,7 +36,13 @@ impl Events {
             shared,
             links,
             unwritten: BTreeMap::new(),
+            drains: None,
         }
+    }
+
+    /// Consumers that take a backlog yield to live traffic from now on. `caller` is that of this session.
+    pub fn pace_drains(&mut self, caller: Caller) {
+        self.drains = Some(Drains::new(caller));
     }
 
     /// What has happened since the last call, in order; waits for the first event. Calling it again
@@ -44,6 +52,8 @@ impl Events {
         self.written();
         loop {
             let due = self.shared.publishes.lock().due();
+            let resumes = self.drains.as_ref().and_then(Drains::due);
+            let due = due.into_iter().chain(resumes).min();
             let late = async {
                 match due {
                     Some(due) => sleep_until(due).await,
@@ -53,7 +63,8 @@ impl Events {
             let events = fair_select! {
                 responses = self.shared.mailbox.take() => self.translate(responses),
                 () = late => {
-                    let mut events = Vec::new();
+                    // A consumer's pause may have ended.
+                    let mut events = self.translate(Vec::new());
                     let mut publishes = self.shared.publishes.lock();
                     publishes.give_up(now(), &mut events);
                     events
@@ -138,6 +149,10 @@ impl Events {
     }
 
     fn translate(&mut self, responses: Vec<Waiting>) -> Vec<Event> {
+        let responses = match &mut self.drains {
+            Some(drains) => drains.pass(&self.shared, &self.links, responses),
+            None => responses,
+        };
         let mut events = Vec::new();
         for Waiting { response, share } in responses {
             match response {

@@ -3,16 +3,21 @@
 use std::sync::Arc;
 
 use broker_partition::leaders::{Gone, Leaders};
+use broker_runtime::background::Kind;
+use broker_runtime::clock::{now, sleep_until};
 use futures::future::try_join_all;
 use model::{Offset, TopicId, TopicPartition};
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::yield_now;
+use tokio::time::Instant;
 
+use super::lag::Lag;
 use super::reader::{Reader, first};
 use super::start::Start;
 use super::window::Window;
 use super::{Filter, Selection, record};
 use crate::links::Links;
+use crate::pacing::Drain;
 use crate::protocol::{Delivered, Response, SessionKey};
 
 /// What a consumer is told.
@@ -113,14 +118,33 @@ impl Consumer {
     async fn serve(&mut self, begins: &[Offset], filter: Option<&Filter>) -> End {
         let leaders = self.leaders.clone();
         let mut reader = Reader::new(leaders, self.links.budget(), self.topic, begins);
+        let (mut drain, mut lag) = (Drain::new(&self.links, Kind::CatchUp), Lag::new(begins));
+        let mut paused_until: Option<Instant> = None;
         loop {
             reader.grow(self.partitions);
-            self.deliver(&mut reader, filter);
+            if paused_until.is_none_or(|until| until <= now()) {
+                self.deliver(&mut reader, filter, |partition, offset, bytes| {
+                    drain.add(1, bytes);
+                    lag.passed(partition, offset, bytes);
+                });
+                paused_until = drain.pause(&self.links);
+                if drain.wants_measurement() {
+                    let behind = lag.clone().measure(self.leaders.clone(), self.topic);
+                    drain.measure(&self.links, behind);
+                }
+            }
             if filter.is_some() {
                 // No window stops it in a long run of messages that it passes over.
                 yield_now().await;
             }
+            let resumes = async move {
+                match paused_until {
+                    Some(until) => sleep_until(until).await,
+                    None => std::future::pending().await,
+                }
+            };
             tokio::select! {
+                () = resumes => {}
                 order = self.orders.recv() => if let Some(end) = self.heed(order) {
                     return end;
                 },
@@ -143,14 +167,21 @@ impl Consumer {
         None
     }
 
-    /// Gives what the window has room for.
-    fn deliver(&mut self, reader: &mut Reader, filter: Option<&Filter>) {
+    /// Gives what the window has room for. `passed` hears the partition, offset and size of each record, also of a filtered one.
+    fn deliver(
+        &mut self,
+        reader: &mut Reader,
+        filter: Option<&Filter>,
+        mut passed: impl FnMut(i32, Offset, usize),
+    ) {
         let mut deliveries = Vec::new();
         while self.window.has_room()
             && let Some((partition, record)) = reader.next()
         {
             let place = reader.place(partition, &record);
+            let offset = record.offset;
             let message = record::message(record, place);
+            passed(partition, offset, message.size());
             if filter.is_some_and(|filter| !filter.admits(&message.headers())) {
                 continue;
             }

@@ -35,6 +35,51 @@ impl Disk for Later {
     }
 }
 
+/// Remembers the files that it may shorten.
+#[derive(Debug, Default)]
+struct Shortening(Mutex<Vec<PathBuf>>);
+
+impl Disk for Shortening {
+    fn reserve(&self, directory: &Path, bytes: u64) -> io::Result<()> {
+        System.reserve(directory, bytes)
+    }
+
+    fn sync_file(&self, path: &Path, file: &File) -> io::Result<()> {
+        System.sync_file(path, file)
+    }
+
+    fn sync_directory(&self, path: &Path) -> io::Result<()> {
+        System.sync_directory(path)
+    }
+
+    fn remove_unread(&self, path: &Path) -> io::Result<()> {
+        self.0.lock().unwrap().push(path.into());
+        self.remove(path)
+    }
+}
+
+#[test]
+fn segment_with_a_reader_is_never_shortened() {
+    for is_read in [false, true] {
+        let dir = tempfile::tempdir().unwrap();
+        let disk = Arc::new(Shortening::default());
+        let config = Config {
+            resources: Resources {
+                disk: disk.clone(),
+                ..Resources::default()
+            },
+            ..Config::default()
+        };
+        let (mut log, _) = Log::open(dir.path(), config).unwrap();
+        log.append(&[many(0, 0, 1, 5)]).unwrap();
+        log.sync().unwrap();
+        let _reader = is_read.then(|| log.active.clone());
+        log.release_all().unwrap();
+        assert!(deleted_files(dir.path()).is_empty());
+        assert_eq!(disk.0.lock().unwrap().is_empty(), is_read);
+    }
+}
+
 /// By this process.
 fn is_open(path: &Path) -> bool {
     let open = std::fs::read_dir("/proc/self/fd").unwrap();

@@ -7,6 +7,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use broker_runtime::background;
 use broker_runtime::clock::{now, sleep, timeout};
 use futures::future::join_all;
 use machine::metadata::topology::conversion;
@@ -153,7 +154,9 @@ impl Conversion<'_> {
     }
 
     async fn catch_up(&mut self) -> Result<(), MoveError> {
-        let pressure = self.attempt.links.pressure();
+        let links = self.attempt.links;
+        let pressure = links.pressure();
+        let mut pacer = links.background().pacer(background::Kind::Rebalance);
         loop {
             self.check_no_alarm()?;
             let pause = self.attempt.count_sent(0);
@@ -162,7 +165,11 @@ impl Conversion<'_> {
                 continue;
             }
             sleep(pause).await;
-            if self.copy_part(self.attempt.part_bytes()).await? != Progress::Behind {
+            let before = self.copied_bytes;
+            let progress = self.copy_part(self.attempt.part_bytes()).await?;
+            let bytes = usize::try_from(self.copied_bytes - before).unwrap_or(usize::MAX);
+            self.attempt.pace(&mut pacer, bytes, progress).await;
+            if progress != Progress::Behind {
                 return Ok(());
             }
         }

@@ -102,6 +102,32 @@ async fn consumers_on_every_broker_keep_what_they_hold_and_go_on() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_copy_pauses_only_beside_live_traffic_and_a_hand_over_never() {
+    for is_pinned in [false, true] {
+        let (trio, queue, mut client) = filled().await;
+        let background = trio.brokers[HOME].queues.links.background();
+        if is_pinned {
+            background.pin_lowest();
+        }
+        let body = "x".repeat(100_000);
+        for _ in 0..25 {
+            assert!(client.put(&queue, message(&body)).await);
+        }
+        let leaving = trio.request(&queue, Some(TARGET)).await;
+        attempt(&trio, &leaving).copy().await.unwrap();
+        let usage = background.usage(Kind::Rebalance);
+        assert!(usage.bytes >= 2_500_000);
+        assert_eq!(usage.paused > Duration::ZERO, is_pinned);
+
+        for _ in 0..25 {
+            assert!(client.put(&queue, message(&body)).await);
+        }
+        attempt(&trio, &leaving).hand_over().await.unwrap();
+        assert_eq!(background.usage(Kind::Rebalance), usage);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn every_kind_of_message_moves_and_the_persistent_ones_survive_a_restart_there() {
     let mut trio = Trio::new().await;
     let priorities = [("x-max-priority", Value::Int(5))];

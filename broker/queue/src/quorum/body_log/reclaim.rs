@@ -15,6 +15,7 @@ use parking_lot::MutexGuard;
 use super::{BodyLog, Written};
 use crate::garbage::Estimate;
 use crate::live::Live;
+use crate::pacing::CleaningPace;
 use crate::store::{offset, position};
 
 /// The bodies that one snapshot needs.
@@ -133,7 +134,7 @@ impl BodyLog {
 
     /// Removes the oldest files, and makes a pass if the durable snapshot has listed its positions. Blocks. Stops early for a
     /// transfer or a restore.
-    pub(in crate::quorum) fn reclaim(&self) -> Result<(), Error> {
+    pub(in crate::quorum) fn reclaim(&self, pace: &CleaningPace) -> Result<(), Error> {
         let mut written = self.written.lock();
         let durable = self.snapshots.lock().durable.clone();
         let (Some(log), Some(needs), Some(no_transfer)) =
@@ -155,7 +156,7 @@ impl BodyLog {
             live,
             next: needs.next,
         };
-        if let Some(stored_bytes) = self.pass(generation, offsets.clone(), &listed)? {
+        if let Some(stored_bytes) = self.pass(generation, offsets.clone(), &listed, pace)? {
             let mut snapshots = self.snapshots.lock();
             snapshots.wants_positions = false;
             // Bodies of a later snapshot would count as a part of this one's volume.
@@ -172,6 +173,7 @@ impl BodyLog {
         generation: u64,
         mut left: Range<Offset>,
         listed: &Listed<'_>,
+        pace: &CleaningPace,
     ) -> Result<Option<u64>, Error> {
         loop {
             let _cleaning = self.cleaning.lock();
@@ -184,7 +186,8 @@ impl BodyLog {
             else {
                 return self.with_log(generation, |log| Ok(log.bytes_before(left.end)));
             };
-            let cleaned = cleaning.run(listed, &self.stops_cleaning)?;
+            let after_read = |bytes| pace.after_read(bytes, &self.stops_cleaning);
+            let cleaned = cleaning.run_paced(listed, &self.stops_cleaning, &after_read)?;
             let (Some(cleaned), Some(_no_transfer)) = (cleaned, self.whole.try_write()) else {
                 return Ok(None);
             };

@@ -76,6 +76,7 @@ fn a_snapshot_is_taken_only_if_it_can_tell_more_than_the_last() {
 
 #[test]
 fn a_body_log_that_could_not_be_opened_is_freed_without_a_new_body() {
+    use crate::links::Links;
     use crate::message::Message;
     use crate::quorum::body_log::Shelving;
     use crate::quorum::body_log::reclaim::Needs;
@@ -103,6 +104,7 @@ fn a_body_log_that_could_not_be_opened_is_freed_without_a_new_body() {
     };
     log.snapshot_written(log.generation(), needs);
     log.snapshot_ended(true);
-    log.reclaim().unwrap();
+    let links = Links::new(model::BrokerId(1), crate::Config::default(), None);
+    log.reclaim(&CleaningPace::new(&links)).unwrap();
     assert_eq!(log.usage(1).stored_bytes, 0);
 }

@@ -1,6 +1,7 @@
 //! Which bodies a member removes from its disk.
 
 use super::*;
+use crate::pacing::CleaningPace;
 
 /// A shard whose body log has 900 messages. A consumer holds the first, and the others are purged.
 fn pinned(broker: &Broker) -> (Shard, Vec<u8>) {
@@ -14,6 +15,10 @@ fn pinned(broker: &Broker) -> (Shard, Vec<u8>) {
     apply(&mut shard, &entry(2, vec![purge]));
     shard.log.ask_for_positions(true);
     (shard, snapshot)
+}
+
+fn reclaim(shard: &Shard) {
+    shard.log.reclaim(&CleaningPace::new(&shard.links)).unwrap();
 }
 
 fn stored_bytes(shard: &Shard) -> u64 {
@@ -33,7 +38,7 @@ async fn one_old_message_pins_no_later_body() {
     let (mut shard, _) = pinned(&broker);
     let (before, snapshot) = (stored_bytes(&shard), own_snapshot(&shard));
     shard.snapshot_ended(true);
-    shard.log.reclaim().unwrap();
+    reclaim(&shard);
     assert!(stored_bytes(&shard) < before / 100);
     let mut shard = restarted(&broker, shard, &snapshot);
     assert_eq!(text(&shard.body(0).unwrap()), "1");
@@ -45,9 +50,9 @@ async fn a_snapshot_that_is_not_durable_frees_no_body() {
     let (mut shard, durable) = pinned(&broker);
     for _ in 0..2 {
         own_snapshot(&shard);
-        shard.log.reclaim().unwrap();
+        reclaim(&shard);
         shard.snapshot_ended(false);
-        shard.log.reclaim().unwrap();
+        reclaim(&shard);
     }
     let mut shard = restarted(&broker, shard, &durable);
     assert_eq!(text(&shard.body(899).unwrap()), "900");
@@ -61,7 +66,7 @@ async fn a_pass_keeps_the_bodies_of_a_later_snapshot() {
     shard.snapshot_ended(true);
     apply(&mut shard, &entry(3, vec![batch(1, 3, vec![publish(901)])]));
     let later = own_snapshot(&shard);
-    shard.log.reclaim().unwrap();
+    reclaim(&shard);
     assert!(stored_bytes(&shard) < 1_000);
     let mut shard = restarted(&broker, shard, &later);
     assert_eq!(text(&shard.body(900).unwrap()), "901");

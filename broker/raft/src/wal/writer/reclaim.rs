@@ -4,6 +4,7 @@ use std::io;
 use std::sync::Arc;
 
 use broker_runtime::clock::now;
+use broker_runtime::disk::remove_gradually;
 use tokio::time::Instant;
 
 use super::super::record::Record;
@@ -62,7 +63,7 @@ impl Writer {
         while self.spares.len() > 1
             && let Some(spare) = self.spares.pop()
         {
-            std::fs::remove_file(file::spare_path(&self.dir, spare))?;
+            remove_gradually(&file::spare_path(&self.dir, spare))?;
         }
         Ok(())
     }
@@ -171,8 +172,10 @@ impl Writer {
         if self.spares.len() < SPARES_MAX && !read {
             std::fs::rename(&path, file::spare_path(&self.dir, sequence))?;
             self.spares.push(sequence);
-        } else {
+        } else if read {
             std::fs::remove_file(&path)?;
+        } else {
+            remove_gradually(&path)?;
         }
         file::sync_dir(&self.dir)
     }
