@@ -74,11 +74,6 @@ pub(crate) fn read_offset(path: &Path) -> Option<Offset> {
     Some(Offset(i64::from_be_bytes(value.try_into().ok()?)))
 }
 
-/// There is a file, and it is not what was written.
-pub(crate) fn is_damaged(path: &Path) -> bool {
-    path.exists() && read_offset(path).is_none()
-}
-
 /// Distance of the bytes from zero by a small polynomial. Any one changed byte changes it; guards a few
 /// bytes against torn and zeroed sectors, not against an adversary.
 pub fn seal_of(value: &[u8]) -> [u8; 4] {

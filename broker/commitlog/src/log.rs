@@ -2,6 +2,7 @@
 
 mod append;
 mod compact;
+pub(crate) mod contents;
 pub(crate) mod deleted;
 pub(crate) mod files;
 mod listing;
@@ -10,6 +11,7 @@ mod patch;
 mod reclaim;
 mod retention;
 mod roll;
+mod summary;
 #[cfg(test)]
 pub(crate) mod tests;
 mod truncate;
@@ -61,6 +63,8 @@ pub struct Log {
     /// The log is poisoned until [`Self::mend`] completes it.
     unfinished_truncation: Option<truncate::Truncation>,
     listed: SegmentList,
+    /// The newest timestamp of the active segment, while the log [is resting](Self::is_resting).
+    resting_newest_ms: Option<i64>,
 }
 
 impl Log {
@@ -76,14 +80,28 @@ impl Log {
     pub fn open(dir: &Path, config: Config) -> Result<(Self, Recovered), Error> {
         let listed = SegmentList::load(dir)?;
         let (shared, recovered) = recovery::open(dir, &config, &listed)?;
+        let mut log = Self::assemble(shared, config, listed, &recovered);
+        if log.listed.last() > Some(log.active.base) {
+            // Recovery has cut listed segments off.
+            log.unlist_segments()?;
+        }
+        log.know_active()?;
+        Ok((log, recovered))
+    }
+
+    fn assemble(
+        shared: Shared,
+        config: Config,
+        listed: SegmentList,
+        recovered: &Recovered,
+    ) -> Self {
         let active = shared
             .snapshot()
             .pop()
             .unwrap_or_else(|| unreachable!("recovery leaves at least one segment"));
-        let compacted_to = checkpoint::read_offset(&dir.join(files::COMPACTED_TO));
         // What was read and found whole may be in the system's memory only.
         let dirty = shared.unsynced();
-        let mut log = Self {
+        Self {
             config,
             reader: Reader {
                 shared: Arc::new(shared),
@@ -99,17 +117,17 @@ impl Log {
             indexed_bytes: 0,
             active_first_ms: None,
             retired: Vec::new(),
-            compacted_to: compacted_to.unwrap_or(Offset(0)),
+            compacted_to: recovered.compacted_to,
             to_retire: VecDeque::new(),
             unfinished_truncation: None,
             listed,
-        };
-        if log.listed.last() > Some(log.active.base) {
-            // Recovery has cut listed segments off.
-            log.unlist_segments()?;
+            resting_newest_ms: None,
         }
-        log.know_active()?;
-        Ok((log, recovered))
+    }
+
+    /// False for a log that never had a record and has no directory.
+    pub fn has_files(&self) -> bool {
+        self.active.is_made()
     }
 
     /// A reader for any other thread.

@@ -4,7 +4,6 @@
 mod tests;
 
 use std::{
-    fs, io,
     ops::{ControlFlow, Range},
     path::Path,
     sync::{
@@ -21,7 +20,7 @@ use model::{
 use crate::{
     Config, Epochs, Error, Shutdown, checkpoint,
     compaction::install,
-    log::files,
+    log::{contents::Contents, files},
     reader::Shared,
     segment::{Segment, scan},
     segment_list::SegmentList,
@@ -39,6 +38,7 @@ pub struct Recovered {
     pub damaged_files: Vec<&'static str>,
     pub(crate) changed_directory: bool,
     pub(crate) changed_epochs: bool,
+    pub(crate) compacted_to: Offset,
 }
 
 pub(crate) fn open(
@@ -46,23 +46,31 @@ pub(crate) fn open(
     config: &Config,
     listed: &SegmentList,
 ) -> Result<(Shared, Recovered), Error> {
-    if !dir.exists() {
-        return Ok(fresh(dir.into(), config));
-    }
-    fs::create_dir_all(dir).map_err(Error::io("create", dir))?;
     let dir: Arc<Path> = dir.into();
-    install::resume(&dir)?;
-    let mut segments = find(&dir, config)?;
+    let Some(contents) = tidy(&dir, config)? else {
+        return Ok(fresh(dir, config));
+    };
+    let mut segments = contents.found_segments(&dir, config);
     let bases: Vec<Offset> = segments.iter().map(|segment| segment.base).collect();
     if let Some(base) = listed.missing(&dir, &bases).first() {
         let path = dir.join(files::segment(*base, "log"));
         return Err(Error::MissingSegment { path });
     }
-    let mut recovered = Recovered {
-        damaged_files: damaged_files(&dir),
-        ..Recovered::default()
-    };
-    let start = checkpoint::read_offset(&dir.join(files::LOG_START)).unwrap_or(Offset(0));
+    let mut recovered = Recovered::default();
+    let [synced, indexed, start, compacted] = [
+        files::RECOVERY_POINT,
+        files::INDEX_POINT,
+        files::LOG_START,
+        files::COMPACTED_TO,
+    ]
+    .map(|name| {
+        let offset = contents.offset(&dir, name);
+        if offset.is_none() && contents.has(name) {
+            recovered.damaged_files.push(name);
+        }
+        offset.unwrap_or(Offset(0))
+    });
+    recovered.compacted_to = compacted;
     if segments.is_empty() {
         segments.push(Segment::create(
             dir.clone(),
@@ -72,13 +80,14 @@ pub(crate) fn open(
         recovered.changed_directory = true;
     }
     let stored_epochs = Epochs::load(&dir.join(files::EPOCHS));
-    let synced = checkpoint::read_offset(&dir.join(files::RECOVERY_POINT)).unwrap_or(Offset(0));
-    let indexed = checkpoint::read_offset(&dir.join(files::INDEX_POINT)).unwrap_or(Offset(0));
+    if stored_epochs.is_none() && contents.has(files::EPOCHS) {
+        recovered.damaged_files.push(files::EPOCHS);
+    }
     let mut walk = Walk {
         config,
         synced,
         indexed: indexed.min(synced),
-        compacted: checkpoint::read_offset(&dir.join(files::COMPACTED_TO)).unwrap_or(Offset(0)),
+        compacted,
         // Without the file every record says its epoch again.
         from: match (&stored_epochs, config.opened_after) {
             (None, _) => From::Start,
@@ -138,7 +147,7 @@ fn fresh(dir: Arc<Path>, config: &Config) -> (Shared, Recovered) {
     (shared, recovered)
 }
 
-fn share(
+pub(crate) fn share(
     dir: Arc<Path>,
     config: &Config,
     segments: Vec<Arc<Segment>>,
@@ -169,35 +178,21 @@ fn share(
     }
 }
 
-fn damaged_files(dir: &Path) -> Vec<&'static str> {
-    let mut damaged = files::OFFSETS.to_vec();
-    damaged.retain(|name| checkpoint::is_damaged(&dir.join(name)));
-    let epochs = dir.join(files::EPOCHS);
-    if epochs.exists() && Epochs::load(&epochs).is_none() {
-        damaged.push(files::EPOCHS);
+/// Settles a compaction that a crash has interrupted, and removes the files that wait for that: nobody reads them now.
+/// `None` if `dir` does not exist.
+fn tidy(dir: &Path, config: &Config) -> Result<Option<Contents>, Error> {
+    let list = || Contents::of(dir).map_err(Error::io("list", dir));
+    let mut contents = list()?;
+    if contents.as_ref().is_some_and(|found| found.has_directory) {
+        install::resume(dir)?;
+        contents = list()?;
     }
-    damaged
-}
-
-/// The segments in `dir` in order. Files that wait for removal are removed: nobody reads them now.
-fn find(dir: &Arc<Path>, config: &Config) -> Result<Vec<Arc<Segment>>, Error> {
-    let failed = |e: io::Error| Error::io("list", &**dir)(e);
-    let mut segments = Vec::new();
-    for entry in fs::read_dir(dir).map_err(failed)? {
-        let entry = entry.map_err(failed)?;
-        let name = entry.file_name();
-        let Some(name) = name.to_str() else { continue };
-        if name.ends_with(files::DELETED) {
-            let removed = config.resources.disk.remove(&entry.path());
-            removed.map_err(Error::io("remove", entry.path()))?;
-        } else if let Some(base) = files::segment_base(name) {
-            let size = entry.metadata().map_err(failed)?.len();
-            let descriptors = config.resources.descriptors.clone();
-            segments.push(Segment::found(dir.clone(), base, size, descriptors));
-        }
+    for name in contents.iter().flat_map(|found| found.deleted()) {
+        let path = dir.join(name);
+        let removed = config.resources.disk.remove(&path);
+        removed.map_err(Error::io("remove", path))?;
     }
-    segments.sort_by_key(|s| s.base);
-    Ok(segments)
+    Ok(contents)
 }
 
 /// Where reading and checking begins.

@@ -24,6 +24,10 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 /// In one question and in one command.
 const PARTITIONS_MAX: usize = 1_000;
+/// With more partitions than fit in one question, all are asked for at this interval. In between, one stands for each chunk.
+const FULL_LOOK_INTERVAL: Duration = Duration::from_secs(5);
+/// For each so many offline partitions, a pause lasts another [`RETRY_INTERVAL`]: finding them takes time too.
+const PARTITIONS_PER_INTERVAL: usize = 20_000;
 
 /// Partitions with their partition epochs. The answer has an `Option<LogEnd>` for each.
 #[derive(Serialize, Deserialize)]
@@ -47,6 +51,7 @@ pub(super) async fn supervise(metadata: Handle, mesh: Mesh) {
     let (mut images, mut controller, mut alive) =
         (metadata.watch(), metadata.controllers(), mesh.alive());
     let mut waiting_since = BTreeMap::new();
+    let mut full_look_at = None;
     loop {
         let leads = *controller.borrow_and_update() == Some(mesh.this_broker());
         let image = images.borrow_and_update().clone();
@@ -58,12 +63,27 @@ pub(super) async fn supervise(metadata: Handle, mesh: Mesh) {
             offline.extend(leaderless.filter(|place| longest::awaits_choice(&image, *place)));
         }
         waiting_since.retain(|place, _| offline.binary_search(place).is_ok());
-        let mut is_settled = true;
-        for some in offline.chunks(PARTITIONS_MAX) {
+        let is_full_look = if offline.len() > PARTITIONS_MAX {
+            let now = Instant::now();
+            *full_look_at.get_or_insert_with(|| now + FULL_LOOK_INTERVAL) <= now
+        } else {
+            true
+        };
+        let mut sampled = BTreeMap::new();
+        if !is_full_look {
+            let samples: Vec<_> = offline.iter().step_by(PARTITIONS_MAX).copied().collect();
+            sampled = ask(&mesh, &image, &samples).await;
+        }
+        let mut is_settled = sampled.values().all(|heard| !heard.is_incomplete);
+        for some in ready_chunks(&offline, &sampled) {
             is_settled &= elect(&metadata, &mesh, &image, some, &mut waiting_since).await;
         }
+        if is_full_look {
+            full_look_at = None;
+        }
         if !offline.is_empty() {
-            sleep(RETRY_INTERVAL).await;
+            let intervals = u32::try_from(1 + offline.len() / PARTITIONS_PER_INTERVAL);
+            sleep(RETRY_INTERVAL * intervals.unwrap_or(1)).await;
         }
         let is_running = !is_settled
             || tokio::select! {
@@ -75,6 +95,19 @@ pub(super) async fn supervise(metadata: Handle, mesh: Mesh) {
             return;
         }
     }
+}
+
+/// Leaves out the chunks whose first partition was sampled and lacks an answer. Asking for all partitions again and again
+/// would take the CPU from brokers that are opening their logs.
+fn ready_chunks<'a>(
+    offline: &'a [TopicPartition],
+    sampled: &BTreeMap<TopicPartition, Heard>,
+) -> Vec<&'a [TopicPartition]> {
+    let is_ready = |chunk: &&[TopicPartition]| {
+        let heard = chunk.first().and_then(|first| sampled.get(first));
+        heard.is_none_or(|heard| !heard.is_incomplete)
+    };
+    offline.chunks(PARTITIONS_MAX).filter(is_ready).collect()
 }
 
 /// Returns false if another try may elect more, although neither the image nor the live brokers change.
@@ -204,5 +237,32 @@ impl Handle {
                 sleep(RETRY_INTERVAL).await;
             }
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn chunk_is_asked_for_unless_its_sample_lacks_an_answer() {
+        let place = |partition| TopicPartition {
+            topic: TopicId::default(),
+            partition,
+        };
+        let offline: Vec<_> = (0..2500).map(place).collect();
+        let asked = |sampled: &[(i32, bool)]| -> usize {
+            let sampled = sampled.iter().map(|&(number, is_incomplete)| {
+                let heard = Heard {
+                    is_incomplete,
+                    ..Heard::default()
+                };
+                (place(number), heard)
+            });
+            ready_chunks(&offline, &sampled.collect()).concat().len()
+        };
+        assert_eq!(asked(&[]), 2500);
+        assert_eq!(asked(&[(0, true), (1000, true), (2000, true)]), 0);
+        assert_eq!(asked(&[(0, true), (1000, false)]), 1500);
     }
 }

@@ -87,6 +87,7 @@ pub(super) struct Context {
     /// Of the logs.
     pub file_system: Arc<commitlog::FileSystem>,
     pub watermarks: Arc<replica::Watermarks>,
+    pub summaries: Arc<replica::Summaries>,
     pub cleaner: Cleaner,
     pub tuning: Arc<Tuning>,
     pub scrubber: Scrubber,
@@ -112,6 +113,8 @@ struct Driver {
     unheard: Arc<BTreeSet<BrokerId>>,
     /// Partitions touched since the last write.
     touched: BTreeSet<TopicPartition>,
+    /// A replica was assigned since the last write. The roster's watchers are woken once for all of them.
+    has_assigned: bool,
     /// When to write down high watermarks that have moved.
     watermarks_at_ms: i64,
     sweep_at_ms: i64,
@@ -150,6 +153,7 @@ pub(super) fn start(context: Arc<Context>, mailbox: Mailbox, number: usize) -> s
         deadlines: BTreeSet::new(),
         unheard: Arc::default(),
         touched: BTreeSet::new(),
+        has_assigned: false,
         watermarks_at_ms: i64::MAX,
         opened_all: true,
         cut: 0,
@@ -381,7 +385,7 @@ impl Driver {
             hosted.assign(membership, settings, now_ms);
         });
         self.maintain_tier(partition, now_ms);
-        self.context.roster.changed();
+        self.has_assigned = true;
     }
 
     fn remove(&mut self, partition: TopicPartition) {
@@ -430,6 +434,9 @@ impl Driver {
             }
         }
         round.tell(&self.context);
+        if std::mem::take(&mut self.has_assigned) {
+            self.context.roster.changed();
+        }
         if self.watermarks_at_ms == i64::MAX && self.context.watermarks.have_changed() {
             self.watermarks_at_ms = now_ms + WATERMARKS_AFTER_MS;
         }

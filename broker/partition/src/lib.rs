@@ -84,6 +84,9 @@ use driver::{Context, Job, Mailbox};
 
 /// Where the logs of a data directory are.
 const PARTITIONS: &str = "partitions";
+/// The kernel's file times advance at least this often. A stop waits so long, so that any later write to a segment
+/// changes the fingerprint in its summary.
+const FILE_TIME_STEP: std::time::Duration = std::time::Duration::from_millis(10);
 
 /// What the partitions of a broker stand on.
 pub struct Parts {
@@ -106,6 +109,7 @@ pub struct Partitions {
     tuner: Tuner,
     drivers: Vec<Mailbox>,
     keeper: tier::keeper::Keeper,
+    summaries: Arc<replica::Summaries>,
     /// What keeps up with the image and with the peers.
     following: Mutex<Vec<JoinHandle<()>>>,
 }
@@ -179,6 +183,7 @@ pub fn start(parts: Parts) -> std::io::Result<Partitions> {
     let context = Arc::new(Context {
         this,
         watermarks: Arc::new(replica::Watermarks::load(&directory)),
+        summaries: Arc::new(replica::Summaries::load(&directory)),
         directory,
         opened_after: left,
         resources: Resources {
@@ -256,6 +261,7 @@ pub fn start(parts: Parts) -> std::io::Result<Partitions> {
         tuner,
         drivers,
         keeper,
+        summaries: context.summaries.clone(),
         following: Mutex::new(following),
     })
 }
@@ -293,6 +299,12 @@ impl Partitions {
         // A driver that is gone has failed and closed nothing.
         let closed = futures::future::join_all(closed).await;
         self.keeper.stop();
+        let summaries = self.summaries.clone();
+        let storing = tokio::task::spawn_blocking(move || {
+            summaries.store();
+            std::thread::sleep(FILE_TIME_STEP);
+        });
+        let _only_slower = storing.await;
         closed.into_iter().all(|driver| driver == Ok(true))
     }
 }

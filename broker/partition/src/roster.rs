@@ -137,6 +137,16 @@ impl Roster {
         self.changed();
     }
 
+    /// As [`Self::closed`], and wakes the watchers once.
+    pub(super) fn all_closed(&self, partitions: impl Iterator<Item = TopicPartition>) {
+        let mut replicas = self.0.replicas.write();
+        for partition in partitions {
+            replicas.remove(&partition);
+        }
+        drop(replicas);
+        self.changed();
+    }
+
     pub(super) fn changed(&self) {
         self.0.changes.send_modify(|n| *n += 1);
     }

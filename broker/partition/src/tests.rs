@@ -4,6 +4,7 @@
 mod backup;
 mod compacted;
 mod delayed;
+mod idle;
 mod lone;
 mod moves;
 mod nearby;

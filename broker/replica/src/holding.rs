@@ -129,7 +129,7 @@ impl Holding {
     }
 
     /// The log may hold something.
-    fn is_on(&self) -> bool {
+    pub(crate) fn is_on(&self) -> bool {
         self.held.is_some()
     }
 

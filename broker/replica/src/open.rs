@@ -6,12 +6,12 @@ use std::{
 };
 
 use commitlog::{Config, Error, Log};
-use machine::replica::{Ends, Membership, Replica, Rules};
+use machine::replica::{Ends, Membership, Replica, Rules, producers::Producers};
 use model::{BrokerId, Offset, TopicPartition};
 
 use crate::{
-    AbortedIndex, Local, Timing, Watermarks, delivering::Delivering, holding::Holding,
-    local::SyncState, producers,
+    AbortedIndex, Local, Summaries, Timing, Watermarks, delivering::Delivering, holding::Holding,
+    local::SyncState, producers, summaries::Summary,
 };
 
 /// What is to be opened.
@@ -41,6 +41,19 @@ impl Opening<'_> {
     /// # Errors
     /// As [`Log::open`].
     pub fn open(self) -> Result<Local, Error> {
+        self.open_with(None)
+    }
+
+    /// As [`Self::open`]. Opens no segment if the log has not changed since [`Local::suspend`].
+    ///
+    /// # Errors
+    /// As [`Self::open`].
+    pub fn resume(self, summaries: &Summaries) -> Result<Local, Error> {
+        let summary = summaries.take(self.partition).filter(|_| !self.damaged);
+        self.open_with(summary)
+    }
+
+    fn open_with(self, summary: Option<Summary>) -> Result<Local, Error> {
         let Self {
             this,
             partition,
@@ -57,8 +70,9 @@ impl Opening<'_> {
         if self.damaged && elsewhere {
             set_aside(partition, &directory, self.wall_ms)?;
         }
-        let load = |config| Loaded::of(partition, &directory, config, &watermarks);
-        let loaded = match load(self.log.clone()) {
+        let load =
+            |config, summary| Loaded::of(partition, &directory, config, &watermarks, summary);
+        let loaded = match load(self.log.clone(), summary) {
             Err(error @ Error::Corrupt { .. }) if elsewhere => {
                 tracing::error!(
                     %partition,
@@ -66,7 +80,7 @@ impl Opening<'_> {
                     "log is damaged"
                 );
                 set_aside(partition, &directory, self.wall_ms)?;
-                load(self.log)
+                load(self.log, None)
             }
             other => other,
         };
@@ -124,23 +138,24 @@ impl Loaded {
         directory: &Path,
         config: Config,
         watermarks: &Watermarks,
+        summary: Option<Summary>,
     ) -> Result<Self, Error> {
-        let (log, recovered) = Log::open(directory, config)?;
-        if !recovered.damaged_files.is_empty() {
-            tracing::warn!(
-                %partition,
-                files = ?recovered.damaged_files,
-                "small files of the log were not whole; what they said was found in the log or is forgotten"
-            );
-        }
-        if recovered.cut_bytes > 0 {
-            tracing::warn!(
-                %partition,
-                bytes = recovered.cut_bytes,
-                end = %log.end_offset(),
-                "torn end of the log was cut"
-            );
-        }
+        let resumed = summary.and_then(|summary| {
+            let log = Log::resume(directory, &config, &summary.log)?;
+            Some((log, summary.counted()))
+        });
+        let (log, counted) = match resumed {
+            Some(resumed) => resumed,
+            None => {
+                let log = recover(partition, directory, config)?;
+                let counted = (!log.has_files()).then(|| producers::Counted {
+                    producers: Producers::default(),
+                    bytes: 0,
+                    from: None,
+                });
+                (log, counted)
+            }
+        };
         let reader = log.reader();
         let ends = Ends {
             start: reader.start_offset(),
@@ -148,9 +163,14 @@ impl Loaded {
             synced: reader.synced_offset(),
         };
         let watermark = watermarks.of(partition).unwrap_or(ends.start);
-        let holding = Holding::open(directory, &reader, watermark.min(ends.synced))?;
         let aborted = AbortedIndex::new(directory);
-        let counted = producers::recount(directory, &reader, &aborted, watermark)?;
+        let (holding, counted) = match counted {
+            Some(counted) => (Holding::default(), counted),
+            None => (
+                Holding::open(directory, &reader, watermark.min(ends.synced))?,
+                producers::recount(directory, &reader, &aborted, watermark)?,
+            ),
+        };
         Ok(Self {
             log,
             ends,
@@ -160,6 +180,27 @@ impl Loaded {
             counted,
         })
     }
+}
+
+/// Opens the log from its own files, and reports what was wrong with them.
+fn recover(partition: TopicPartition, directory: &Path, config: Config) -> Result<Log, Error> {
+    let (log, recovered) = Log::open(directory, config)?;
+    if !recovered.damaged_files.is_empty() {
+        tracing::warn!(
+            %partition,
+            files = ?recovered.damaged_files,
+            "small files of the log were not whole; what they said was found in the log or is forgotten"
+        );
+    }
+    if recovered.cut_bytes > 0 {
+        tracing::warn!(
+            %partition,
+            bytes = recovered.cut_bytes,
+            end = %log.end_offset(),
+            "torn end of the log was cut"
+        );
+    }
+    Ok(log)
 }
 
 fn set_aside(partition: TopicPartition, directory: &Path, wall_ms: i64) -> Result<(), Error> {

@@ -28,6 +28,7 @@ impl Log {
         let headers = self.check(batches)?;
         if !headers.is_empty() {
             self.active.make()?;
+            self.wake()?;
         }
         let before = self.end_offset();
         self.append_checked(&headers, batches).inspect_err(|_| {

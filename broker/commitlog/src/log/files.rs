@@ -11,8 +11,6 @@ pub(crate) const LOG_START: &str = "log-start";
 pub(crate) const COMPACTED_TO: &str = "compacted-to";
 /// Base offsets of segments that must exist.
 pub(crate) const SEGMENTS: &str = "segments";
-/// Those with one sealed offset.
-pub(crate) const OFFSETS: [&str; 4] = [RECOVERY_POINT, INDEX_POINT, LOG_START, COMPACTED_TO];
 /// The files of a segment.
 pub(crate) const SEGMENT_EXTENSIONS: [&str; 3] = ["log", "index", "timeindex"];
 /// Those that can be made anew from its batches.

@@ -111,7 +111,7 @@ impl Log {
             }
             bytes -= segment.size();
             let too_many = limits.bytes.is_some_and(|max| bytes >= max);
-            if !too_many && !Self::is_expired(segment, limits, now_ms)? {
+            if !too_many && !self.is_expired(segment, limits, now_ms)? {
                 break;
             }
             expired = (i + 1, end);
@@ -192,12 +192,21 @@ impl Log {
         }
     }
 
-    fn is_expired(segment: &Arc<Segment>, limits: Retention, now_ms: i64) -> Result<bool, Error> {
+    fn is_expired(
+        &self,
+        segment: &Arc<Segment>,
+        limits: Retention,
+        now_ms: i64,
+    ) -> Result<bool, Error> {
         let Some(retention_ms) = limits.ms else {
             return Ok(false);
         };
-        let newest = match segment.newest()? {
-            Some(newest) if newest.timestamp >= 0 => newest.timestamp,
+        let newest = match self.resting_newest_ms {
+            Some(newest) if Arc::ptr_eq(segment, &self.active) => Some(newest),
+            _ => segment.newest()?.map(|newest| newest.timestamp),
+        };
+        let newest = match newest {
+            Some(newest) if newest >= 0 => newest,
             _ => segment.modified_ms()?,
         };
         Ok(now_ms.saturating_sub(newest) > retention_ms)

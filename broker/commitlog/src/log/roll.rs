@@ -81,6 +81,7 @@ impl Log {
         self.active = segment;
         self.active_since_ms = None;
         self.active_first_ms = None;
+        self.resting_newest_ms = None;
         self.indexed_bytes = 0;
         self.dirty_directory = true;
         Ok(())
@@ -96,21 +97,25 @@ impl Log {
     /// Another segment is the active one, or this one was cut.
     pub(super) fn know_active(&mut self) -> Result<(), Error> {
         self.indexed_bytes = 0;
+        self.resting_newest_ms = None;
         let first = scan::header_at(&self.active, 0)?;
-        self.active_first_ms = first.map(|header| header.max_timestamp);
-        self.active_since_ms = match self.active_first_ms {
-            // A clock that was wrong does not hold the segment open for longer than it has been there.
-            Some(first) => {
-                let written = self.active.modified_ms()?;
-                Some(if first >= 0 {
-                    first.min(written)
-                } else {
-                    written
-                })
-            }
-            None => None,
-        };
+        (self.active_first_ms, self.active_since_ms) = (None, None);
+        if let Some(first) = first {
+            let written_ms = self.active.modified_ms()?;
+            self.began_at(first.max_timestamp, written_ms);
+        }
         Ok(())
+    }
+
+    /// Takes the timestamp of the active segment's first batch, and the time when its file was last written.
+    pub(super) fn began_at(&mut self, first_ms: i64, written_ms: i64) {
+        self.active_first_ms = Some(first_ms);
+        // A clock that was wrong does not hold the segment open for longer than it has been there.
+        self.active_since_ms = Some(if first_ms >= 0 {
+            first_ms.min(written_ms)
+        } else {
+            written_ms
+        });
     }
 
     /// Milliseconds that the active segment is written to.

@@ -319,7 +319,11 @@ impl Indexes {
         )?;
         noted
             .and_then(|()| indexes.push_newest(segment.base))
-            .and_then(|()| indexes.write())
+            .and_then(|()| match indexes.write() {
+                // A full disk must still serve reads. The entries stay in memory.
+                Err(error) if error.kind() == io::ErrorKind::StorageFull => Ok(()),
+                written => written,
+            })
             .map_err(Error::io("rebuild index of", segment.path()))?;
         indexes.settled = !whole;
         indexes.seal();

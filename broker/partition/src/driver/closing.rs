@@ -1,14 +1,22 @@
 //! Closing every log of a driver. What has to be on the disk is synced together: ten thousand logs one after
 //! another take longer than an orderly stop may.
 
-use super::Driver;
+use std::sync::atomic::Ordering;
+
+use super::{Driver, Hosted};
 
 impl Driver {
     /// Whether all logs were left as a start after a clean shutdown needs them.
     pub(super) fn close(&mut self) -> bool {
         let context = self.context.clone();
-        let hosted = self.hosted.values();
-        let prepared: Vec<_> = hosted.filter_map(|h| h.local.prepare_close()).collect();
+        // In one go, so that the fetchers tell the leaders in a few requests.
+        self.hosted.values_mut().for_each(Hosted::unfollow);
+        let hosted = self.hosted.values_mut();
+        let prepared = hosted.filter_map(|hosted| match hosted.is_known_damaged() {
+            true => hosted.local.prepare_close(),
+            false => hosted.local.prepare_suspend(),
+        });
+        let prepared: Vec<_> = prepared.collect();
         let is_synced = context.file_system.sync(prepared.len());
         for prepared in prepared {
             prepared.put(is_synced);
@@ -20,11 +28,21 @@ impl Driver {
         let unsynced = unsynced.collect();
         let _seen_when_closed = commitlog::run_all(unsynced, &context.file_system);
         let mut cleanly = self.opened_all;
-        for (partition, hosted) in self.hosted.drain() {
-            context.roster.closed(partition);
-            cleanly &= hosted.close();
+        context.roster.all_closed(self.hosted.keys().copied());
+        for (_, hosted) in self.hosted.drain() {
+            cleanly &= match hosted.is_known_damaged() {
+                true => hosted.close(),
+                false => hosted.close_by(|local| local.suspend(&context.summaries)),
+            };
         }
         context.watermarks.store();
         cleanly
+    }
+}
+
+impl Hosted {
+    /// Such a log gets no summary, so that the next start checks its end.
+    fn is_known_damaged(&self) -> bool {
+        self.shared.suspected.load(Ordering::Acquire) || !self.scrubbing.told.is_empty()
     }
 }

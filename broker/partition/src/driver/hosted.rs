@@ -459,10 +459,17 @@ impl Hosted {
     }
 
     /// Closes the log and leaves the files of a clean shutdown; false when it could not.
-    pub(super) fn close(mut self) -> bool {
+    pub(super) fn close(self) -> bool {
+        self.close_by(Local::close)
+    }
+
+    pub(super) fn close_by(
+        mut self,
+        close: impl FnOnce(Local) -> Result<(), commitlog::Error>,
+    ) -> bool {
         self.stop("the broker stops");
         let partition = self.partition;
-        let closed = self.local.close();
+        let closed = close(self.local);
         if let Err(error) = &closed {
             tracing::error!(
                 %partition,
@@ -502,10 +509,14 @@ impl Hosted {
         }
     }
 
-    fn stop(&mut self, why: &str) {
+    pub(super) fn unfollow(&mut self) {
         if let Some(leader) = self.following.take() {
             self.context.fetchers.unfollow(leader, self.partition);
         }
+    }
+
+    fn stop(&mut self, why: &str) {
+        self.unfollow();
         tracing::debug!(partition = %self.partition, why, "replica is closed");
         for (_, waiter) in self.waiting.drain() {
             let _unheard = waiter.answer.send(Err(AppendError::Stopping));

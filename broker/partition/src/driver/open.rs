@@ -58,7 +58,7 @@ impl Hosted {
             damaged,
             wall_ms: clock::wall_ms(),
         }
-        .open()?;
+        .resume(&context.summaries)?;
         // While nobody looked some may have become too old.
         local.expire_producers(context.producers_since_ms(clock::wall_ms()));
         local.delay_delivery(settings.delay(), clock::wall_ms());

@@ -1,0 +1,90 @@
+use std::{fs, time::SystemTime};
+
+use super::*;
+
+/// The files of the log that this process has open.
+fn open_files(log: &Path) -> usize {
+    let log = log.canonicalize().unwrap();
+    let descriptors = fs::read_dir("/proc/self/fd").unwrap().flatten();
+    let files = descriptors.filter_map(|entry| fs::read_link(entry.path()).ok());
+    files.filter(|file| file.starts_with(&log)).count()
+}
+
+fn written(log: &Path) -> BTreeMap<PathBuf, SystemTime> {
+    let files = fs::read_dir(log).unwrap().map(Result::unwrap);
+    files
+        .map(|file| (file.path(), file.metadata().unwrap().modified().unwrap()))
+        .collect()
+}
+
+/// A stopped broker whose only partition has three records of one producer, and the directory of that log.
+async fn stopped() -> (Cluster, TopicPartition, PathBuf) {
+    let (cluster, partition, handle) = lone(Config::default(), &[]).await;
+    for sequence in 0..3 {
+        let batch = append(producer(sequence), Acks::All);
+        handle.append(batch).await.unwrap();
+    }
+    assert!(cluster.stop(1).await);
+    let segment = segment_of(cluster.directory(1), partition);
+    (cluster, partition, segment.parent().unwrap().to_owned())
+}
+
+fn leads_with(records: i64) -> impl Fn(&Status) -> bool {
+    move |status| status.role == Role::Leader && status.high_watermark == Offset(records)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn start_opens_no_segment_of_an_idle_partition_and_stop_writes_none_of_its_files() {
+    let (mut cluster, partition, log) = stopped().await;
+    let before = written(&log);
+    for left in [Shutdown::Clean, Shutdown::Unclean] {
+        cluster.resume(1, left);
+        cluster.until(1, partition, leads_with(3)).await;
+        // The broker before may hold the segment for a moment longer. An opened one would stay open.
+        let closed = async {
+            while open_files(&log) > 0 {
+                tokio::time::sleep(Duration::from_millis(10)).await;
+            }
+        };
+        let waited = tokio::time::timeout(Duration::from_secs(30), closed).await;
+        waited.expect("no file of the log is open");
+        assert!(cluster.stop(1).await);
+        assert_eq!(written(&log), before);
+    }
+    cluster.resume(1, Shutdown::Clean);
+    let handle = cluster.until(1, partition, leads_with(3)).await;
+    assert_eq!(read(&handle, Limit::HighWatermark), ["v"; 3]);
+    assert_ne!(open_files(&log), 0);
+    for sequence in [1, 3] {
+        let appended = handle.append(append(producer(sequence), Acks::All)).await;
+        assert_eq!(appended.unwrap().base_offset, Offset(sequence.into()));
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn summary_from_before_a_later_write_is_ignored() {
+    let (mut cluster, partition, _) = stopped().await;
+    let summaries = cluster.directory(1).join("log-summaries");
+    let older = fs::read(&summaries).unwrap();
+    cluster.resume(1, Shutdown::Clean);
+    let handle = cluster.until(1, partition, leads_with(3)).await;
+    handle.append(append(producer(3), Acks::All)).await.unwrap();
+    assert!(cluster.stop(1).await);
+    // As a build without summaries leaves the directory.
+    fs::write(&summaries, older).unwrap();
+    cluster.resume(1, Shutdown::Clean);
+    let handle = cluster.until(1, partition, leads_with(4)).await;
+    let again = handle.append(append(producer(2), Acks::All)).await;
+    assert_eq!(again.unwrap().base_offset, Offset(2));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn replica_whose_log_was_removed_claims_no_records() {
+    let (mut cluster, partition, log) = stopped().await;
+    fs::remove_dir_all(log).unwrap();
+    cluster.resume(1, Shutdown::Clean);
+    let handle = cluster
+        .until(1, partition, |s| s.role == Role::Leader)
+        .await;
+    assert_eq!(handle.status().log_end, Offset(0));
+}
