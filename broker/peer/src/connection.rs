@@ -153,7 +153,7 @@ async fn write_frames(writer: &mut Writer, frames: &[Frame]) -> io::Result<()> {
     writer.flush().await
 }
 
-/// The reading half: yields frames whose payloads share the read buffer.
+/// The reading half: yields frames. Large payloads share the read buffer.
 pub(super) struct Inbox {
     reader: Reader,
     buffer: BytesMut,

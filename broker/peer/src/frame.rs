@@ -16,6 +16,8 @@ pub(super) const VERSION: u16 = 1;
 /// Longest greeting: fixed part and a cluster id of Kafka's greatest length, with room.
 pub(super) const GREETING_BYTES_MAX: usize = 512;
 pub(super) const HEADER_BYTES: usize = 16;
+/// A smaller payload is copied. A slice keeps the whole read buffer in memory, and caches count only the slice.
+const SHARED_BYTES_MIN: usize = 64 << 10;
 
 /// What a frame is; the correlation id ties a reply to its call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -153,7 +155,7 @@ impl Header {
     }
 }
 
-/// Takes the first whole frame off `buffer`, its payload uncopied. `Ok(Err(n))`: at least `n` more
+/// Takes the first whole frame off `buffer`, a large payload uncopied. `Ok(Err(n))`: at least `n` more
 /// bytes are needed.
 pub(super) fn take(
     buffer: &mut BytesMut,
@@ -174,7 +176,13 @@ pub(super) fn take(
         return Ok(Err(whole - buffer.len()));
     }
     buffer.advance(HEADER_BYTES);
-    Ok(Ok((header, buffer.split_to(len).freeze())))
+    let payload = buffer.split_to(len);
+    let payload = if len < SHARED_BYTES_MIN {
+        Bytes::copy_from_slice(&payload)
+    } else {
+        payload.freeze()
+    };
+    Ok(Ok((header, payload)))
 }
 
 impl Greeting {

@@ -257,6 +257,23 @@ fn a_frame_is_taken_only_whole_and_its_length_is_bounded() {
 }
 
 #[test]
+fn only_a_large_payload_keeps_the_read_buffer_in_memory() {
+    for (payload_len, is_copied) in [(100, true), (128 << 10, false)] {
+        let header = Header {
+            payload_len,
+            kind: Kind::Call,
+            service: 1,
+            correlation: 9,
+        };
+        let mut buffer = BytesMut::from(header.encode().as_slice());
+        buffer.resize(256 << 10, 7);
+        let (_, payload) = frame::take(&mut buffer, 1 << 20).unwrap().unwrap();
+        assert_eq!(buffer.freeze().is_unique(), is_copied);
+        assert_eq!(payload, vec![7_u8; payload_len as usize]);
+    }
+}
+
+#[test]
 fn a_greeting_is_read_back_and_a_stranger_is_not_one() {
     let greeting = Greeting {
         version: 3,

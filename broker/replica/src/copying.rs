@@ -13,6 +13,19 @@ use model::{
 
 use crate::{Answer, Effect, Local, is_of_the_disk, producers};
 
+/// A smaller batch is copied out of the leader's answer.
+const SHARED_BYTES_MIN: usize = 256 << 10;
+
+/// The log keeps its newest batches in memory, and counts only their bytes. A slice would also keep the rest of the
+/// answer, so a slow partition would hold the traffic of the busy ones.
+fn detached(batch: &Bytes) -> Bytes {
+    if batch.len() < SHARED_BYTES_MIN {
+        Bytes::copy_from_slice(batch)
+    } else {
+        batch.clone()
+    }
+}
+
 impl Local {
     /// Applies the answer of the leader of `epoch`. False when it could not be used: the bytes are bad
     /// or the disk refused. Of an answer to a question of the past only the watermark is used.
@@ -89,7 +102,7 @@ impl Local {
                 batch.verify_crc()?;
             }
             self.begin_with(&batches)?;
-            let run: Vec<Bytes> = batches.iter().map(|b| b.bytes.clone()).collect();
+            let run: Vec<Bytes> = batches.iter().map(|b| detached(&b.bytes)).collect();
             if batches.iter().any(|batch| batch.header.is_held()) {
                 self.begin_holding()?;
             }

@@ -90,6 +90,25 @@ fn log_that_is_to_begin_inside_a_batch_takes_it_whole_and_begins_there() {
 }
 
 #[test]
+fn cached_batch_does_not_keep_the_answer_that_it_came_in() {
+    let directory = tempfile::tempdir().unwrap();
+    let mut local = follower(directory.path());
+    let own = batch(0);
+    let mut frame = own.to_vec();
+    frame.resize(1 << 20, 0);
+    let frame = Bytes::from(frame);
+    let answer = Answer::Records {
+        from: Offset(0),
+        high_watermark: Offset(3),
+        log_start: Offset(0),
+        batches: vec![frame.slice(..own.len())],
+    };
+    assert!(local.fetched(Epoch(0), answer, 0).0);
+    assert!(frame.is_unique());
+    assert_eq!(local.log().read(Offset(0), 1).unwrap(), [own]);
+}
+
+#[test]
 fn what_a_crash_left_unsynced_is_synced_without_another_write() {
     let directory = tempfile::tempdir().unwrap();
     let mut local = follower(directory.path());
