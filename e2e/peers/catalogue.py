@@ -7,16 +7,20 @@ from typing import Any
 
 import coordinators
 import kafka_tools
+import large_cluster
+import ledgers
 import memory
+import moves
 import objects
 import partitions
 import production
 import queues
 import rabbit_tools
 import schema_checks
+import targets
 import workloads
-from servers import (Apart, Kafka, KafkaWithRetention, KafkaWithTls, Millrace, MillraceWithAcls, MillraceWithoutAcls, MillraceWithoutChecks,
-                     MillraceWithRetention, MillraceWithTls, Rabbit, RabbitWithTls, script)
+from servers import (Apart, Kafka, KafkaWithRetention, KafkaWithTls, Millrace, MillraceInMemory, MillraceWithAcls, MillraceWithoutAcls,
+                     MillraceWithoutChecks, MillraceWithoutLedger, MillraceWithRetention, MillraceWithTls, Rabbit, RabbitWithTls, script)
 from turns import Group, Row, Side, rehearse
 
 KAFKA, RABBIT, ALONE = (Kafka, Millrace), (Rabbit, Millrace), (Millrace,)
@@ -57,6 +61,10 @@ METADATA = [
 ]
 GROUPS = [
     *APPLICATIONS, *FEATURES, *PRODUCTION, *METADATA,
+    Group({"ledger": ledgers.rate}, (MillraceWithoutLedger, Millrace), 3),
+    Group({"large-ledger": ledgers.growth}, ALONE, 3, once=True),
+    Group({"rebalance": moves.there_and_back}, ALONE, moves.NODES),
+    Group({"large-restart": large_cluster.clean_restart}, (MillraceInMemory,), large_cluster.NODES, kept=True),
     Group(workloads.WARM, KAFKA, 3, kept=True, warm=light_load, has_floor=True),
     Group(coordinators.WARM, KAFKA, 3, kept=True, warm=light_load),
     Group(workloads.TLS, KAFKA_TLS, 3, kept=True, warm=light_load),
@@ -79,7 +87,8 @@ def names(groups: list[Group]) -> list[str]:
 
 
 ROWS = names(GROUPS)
-SETS = {"applications": names(APPLICATIONS), "features": names(FEATURES), "production": names(PRODUCTION), "metadata": names(METADATA)}
+SETS = {"applications": names(APPLICATIONS), "features": names(FEATURES), "production": names(PRODUCTION), "metadata": names(METADATA),
+        "targets": list(targets.LINES)}
 # Their goals are relative to an older build.
 NEED_OLDER = {"perf-classic", "perf-quorum"}
 NEED_PERF_TEST = {"perf-classic", "perf-paced", "perf-quorum", "perf-tls-classic"}

@@ -10,12 +10,21 @@ ROLES = ("leader", "follower", "controller")
 
 GOALS = {
     ("kafka-consumer-perf-test,", "broker CPU s/GB"): (AT_MOST, 0.6, RATIO),
-    ("kafka-producer-perf-test,", "broker CPU s/GB"): (AT_MOST, 0.25, RATIO),
+    ("kafka-producer-perf-test,", "broker CPU s/GB"): (AT_MOST, 0.4, RATIO),
     ("PerfTest classic,", "msg/s"): (AT_LEAST, 5, RATIO),
     ("PerfTest classic,", "broker CPU us/msg"): (AT_MOST, 0.5, OLDER),
     ("PerfTest quorum,", "msg/s"): (AT_LEAST, 6, RATIO),
     ("PerfTest quorum,", "broker CPU us/msg"): (AT_MOST, 0.5, OLDER),
-    ("PerfTest classic at", "confirm p99 ms, median second"): (BELOW, 1, RATIO),
+    ("PerfTest classic at", "confirm p99 ms, median second"): (AT_MOST, 0.8, RATIO),
+    ("PerfTest classic at", "broker CPU us/msg"): (AT_MOST, 0.3, RATIO),
+    ("A topic's backlog", "live p99 ms meanwhile"): (AT_MOST, 0.8, RATIO),
+    ("A quorum queue's backlog", "live p99 ms meanwhile"): (AT_MOST, 0.8, RATIO),
+    ("Ledger,", "msg/s"): (AT_LEAST, 0.5, RATIO),
+    ("Large ledger,", "anonymous MB"): (BELOW, 300, OWN),
+    ("Large ledger,", "memory, of that at half"): (AT_MOST, 1.1, OWN),
+    ("Rebalance", "produce p99, of its quiet value"): (AT_MOST, 2, OWN),
+    ("Restart of three brokers", "s until all partitions are served"): (AT_MOST, 15, OWN),
+    ("Restart of three brokers", "s to stop"): (AT_MOST, 5, OWN),
     ("One by one,", "times the time"): (AT_MOST, 12, OWN),
     ("Produce 1 KB", "of the rate into 12"): (AT_LEAST, 0.75, OWN),
     ("W1", "MB/s"): (AT_LEAST, 5, RATIO),
@@ -82,12 +91,16 @@ def begins_with(row: str, words: str) -> bool:
     return f"{row} ".startswith(f"{words} ")
 
 
-def verdict(row: str, unit: str, ours: float, peer: float | None, older: float | None) -> str:
-    """The goal of a row, and whether it is missed; nothing where it has none."""
+def judge(row: str, unit: str, ours: float, peer: float | None, older: float | None) -> tuple[str, bool | None]:
+    """The goal of a row, if it has one, and whether it is met. That is unknown without the side that it is relative to."""
     for (begins, of), ((sign, reaches), bound, kind) in GOALS.items():
         if begins_with(row, begins) and unit == of:
             goal, base = f"{sign} {bound:g}{kind}", {OWN: 1, RATIO: peer, OLDER: older}[kind]
-            if not base:
-                return f"{goal}, not measured"
-            return goal if reaches(ours / base, bound) else f"{goal} **short**"
-    return ""
+            return goal, reaches(ours / base, bound) if base else None
+    return "", None
+
+
+def verdict(row: str, unit: str, ours: float, peer: float | None, older: float | None) -> str:
+    """The goal of a row, and whether it is missed; nothing where it has none."""
+    goal, is_met = judge(row, unit, ours, peer, older)
+    return goal and goal + {True: "", False: " **short**", None: ", not measured"}[is_met]

@@ -73,15 +73,15 @@ def evict(folder: str) -> None:
             os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
 
 
-def beside(load: Load, work: Callable[[], Any]) -> tuple[Any, float]:
-    """The result of the work, and the live load's p99 from send to delivery for exactly that time."""
+def beside(load: Load, work: Callable[[], Any], until: str = "e2e") -> tuple[Any, float]:
+    """The result of the work, and the live load's p99 for exactly that time: until delivery, or with `ack` until the acknowledgement."""
     with load() as live:
         live.read("ready")
         result = work()
         live.finish()
         window = live.read("window")
         live.read("end")
-    return result, window["e2e"]["p99_ms"]
+    return result, window[until]["p99_ms"]
 
 
 def drained(server: Any, load: Load, drain: Callable[[], float]) -> Figures:

@@ -14,6 +14,7 @@ import subprocess
 import sys
 import tempfile
 import time
+import urllib.request
 
 from meter import thread_seconds
 
@@ -272,6 +273,13 @@ class Millrace(Server):
             raise RuntimeError(f"millrace did not start: see {self.dir}/log") from error
         return time.monotonic() - began
 
+    def admin(self, method: str, path: str, body: dict | None = None) -> dict | None:
+        """One request to the admin API of the first broker."""
+        url, data = f"http://127.0.0.1:{9644 + self.offset}/v1/{path}", json.dumps(body).encode() if body else None
+        request = urllib.request.Request(url, data, {"content-type": "application/json"}, method=method)
+        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=30) as answer:
+            return json.loads(answer.read() or "null")
+
     def pids(self) -> list[int]:
         return descendants(self.process.pid)[1:] if self.process else []
 
@@ -323,6 +331,12 @@ class MillraceWithoutChecks(Millrace):
     """The side of the row `perf-schemas` whose topics check no schema."""
 
     name = "Millrace without the check"
+
+
+class MillraceWithoutLedger(Millrace):
+    """The side of the row `ledger` whose queue has no contract."""
+
+    name = "Millrace without a ledger"
 
 
 class FromProperties(Server):
@@ -404,6 +418,20 @@ class MillraceWithRetention(FromProperties):
 class MillraceWithAdmin(FromProperties):
     first_port = 23500
     listeners = (*FromProperties.listeners, "ADMIN")
+
+
+class MillraceInMemory(MillraceWithAdmin):
+    """Its data is on tmpfs, whatever the work folder is. It has no other side to make room for, so it is never paused."""
+
+    def __init__(self, work: str, nodes: int):
+        super().__init__(work, nodes)
+        self.dir = f"/dev/shm/millrace-{os.path.basename(work)}"
+
+    def pause(self) -> None:
+        pass
+
+    def resume(self) -> None:
+        pass
 
 
 class MillraceWithAcls(FromProperties):

@@ -45,3 +45,7 @@ class Samples(unittest.TestCase):
     def test_without_ratios_the_peer_has_one_turn(self) -> None:
         counts, _ = self.measure({"a": lambda *_: {"a": {"s": 1.0}}}, ratios=False)
         self.assertEqual(counts, {("a", "peer"): 1, ("a", "Millrace"): 3})
+
+    def test_a_group_that_runs_once_has_one_sample_on_each_side(self) -> None:
+        counts, _ = self.measure({"a": lambda *_: {"a": {"s": 1.0}}}, once=True)
+        self.assertEqual(counts, {("a", "peer"): 1, ("a", "Millrace"): 1})

@@ -42,6 +42,8 @@ class Group:
     times_start: bool = False
     # floors.py has figures for these rows.
     has_floor: bool = False
+    # A sample takes minutes, so `compare` takes only one.
+    once: bool = False
 
 
 def say(text: str) -> None:
@@ -78,8 +80,9 @@ class Turns:
                 if group.warm:
                     group.warm(side, self.scale)
                 side.server.pause()
-            for number in range(self.rounds):
-                say(f"{', '.join(group.rows)}: round {number + 1} of {self.rounds}")
+            rounds = 1 if group.once else self.rounds
+            for number in range(rounds):
+                say(f"{', '.join(group.rows)}: round {number + 1} of {rounds}")
                 self.round(group, [side for side in sides if group.ratios or number == 0 or side.server.name.startswith(OURS)])
 
     def round(self, group: Group, sides: list[Side]) -> None:

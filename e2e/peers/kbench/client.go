@@ -20,6 +20,9 @@ import (
 
 func base() []kgo.Opt {
 	o := []kgo.Opt{kgo.SeedBrokers(strings.Split(*brokers, ",")...), kgo.ClientID("kbench")}
+	if *fast {
+		o = append(o, kgo.MetadataMinAge(50*time.Millisecond), kgo.RetryBackoffFn(func(int) time.Duration { return 20 * time.Millisecond }))
+	}
 	if *ca != "" {
 		authorities, err := os.ReadFile(*ca)
 		die(err)

@@ -39,9 +39,6 @@ func doFailover(ctx context.Context) {
 	defer stop()
 	var wg sync.WaitGroup
 	o := append(prodOpts(), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0), kgo.MaxBufferedRecords(1<<20))
-	if *fast {
-		o = append(o, kgo.MetadataMinAge(50*time.Millisecond), kgo.RetryBackoffFn(func(int) time.Duration { return 20 * time.Millisecond }))
-	}
 	if *patience > 0 {
 		o = append(o, kgo.ProduceRequestTimeout(*patience/2), kgo.RequestTimeoutOverhead(*patience/2), kgo.DialTimeout(*patience))
 	}
