@@ -32,6 +32,8 @@ pub struct Config {
     pub delete_delay_ms: i64,
     /// Bytes of the newest batches kept in memory for this log.
     pub tail_bytes_max: usize,
+    /// The owner has checked or computed the CRC of every batch that it appends. A file range then needs no first check.
+    pub appends_are_checked: bool,
     /// How the last process left the data directory.
     pub opened_after: Shutdown,
     /// Shared by all logs of the process.
@@ -94,6 +96,7 @@ impl Default for Config {
             compaction: None,
             delete_delay_ms: 60_000,
             tail_bytes_max: 2 << 20,
+            appends_are_checked: false,
             opened_after: Shutdown::Unclean,
             resources: Resources::default(),
         }

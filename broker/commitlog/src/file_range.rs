@@ -1,12 +1,11 @@
 //! Checked batches that stay in the page cache until `sendfile` hands them to a socket.
 //!
-//! A reader has read the range and checked every batch in it. The check holds only for the pages that the reader saw,
-//! so [`FileRange::send`] refuses a range whose pages may be other ones. The caller then takes the bytes from
-//! [`FileRange::load`], which checks them again.
+//! A reader has checked every batch in the range, or has found that an earlier check still holds ([`crate::checked`]).
+//! The check holds only for those pages, so [`FileRange::send`] refuses a range whose pages may be other ones. The caller
+//! then takes the bytes from [`FileRange::load`], which checks them again.
 
 use std::{
     fs::File,
-    hash::{Hash, Hasher},
     io,
     os::{fd::BorrowedFd, unix::fs::FileExt},
     sync::{
@@ -18,15 +17,20 @@ use std::{
 
 use bytes::Bytes;
 use model::{Offset, batch};
-use siphasher::sip::SipHasher13;
 
 use crate::{
-    Error, headers_in, kernel,
+    Error,
+    checked::{Known, Period, digest},
+    headers_in, kernel,
+    reader::Wanted,
     segment::{Segment, sending::Version},
 };
 
 /// A smaller run is copied, which is cheaper than the additional system calls and TCP segments.
 pub(crate) const RANGE_BYTES_MIN: usize = 64 << 10;
+
+/// A range of remembered batches ends here, unless one batch is larger. A stale range is read into memory as a whole.
+pub(crate) const RANGE_BYTES_MAX: usize = 1 << 20;
 
 /// How long a check holds. Pages can be evicted and read from the disk again without a trace.
 const CHECK_HOLDS_FOR: Duration = Duration::from_secs(1);
@@ -41,7 +45,7 @@ struct Inner {
     position: u64,
     len: usize,
     next: Offset,
-    digest: u64,
+    digest: u32,
 }
 
 /// What [`FileRange::send`] did.
@@ -72,6 +76,8 @@ pub(crate) struct Opened {
     segment: Arc<Segment>,
     pub(crate) file: Arc<File>,
     version: Version,
+    /// `None` if checks of this file cannot be remembered, and once the range is made.
+    period: Option<Arc<Period>>,
     at: Instant,
     share: Share,
 }
@@ -137,12 +143,14 @@ impl FileRange {
         let Inner { opened, .. } = &*self.0;
         let failed = |error| Error::io("send", opened.segment.path())(error);
         let mut bytes = vec![0; self.0.len];
+        let checked = &opened.segment.checked;
+        checked.before_read(&opened.file, self.0.position, self.0.len);
         let read = opened.file.read_exact_at(&mut bytes, self.0.position);
         read.map_err(failed)?;
         let bytes = Bytes::from(bytes);
         let is_intact = batch::split(bytes.clone())
             .is_ok_and(|batches| batches.iter().all(|batch| batch.verify_crc().is_ok()));
-        if !is_intact || digest(&bytes) != self.0.digest {
+        if !is_intact || digest(self.0.position, &bytes) != self.0.digest {
             let changed = "the batches have changed since they were checked";
             return Err(failed(io::Error::new(io::ErrorKind::InvalidData, changed)));
         }
@@ -186,9 +194,13 @@ impl Opened {
         let Some((version, share)) = segment.sending.version().zip(budget.take()) else {
             return Ok(None);
         };
+        let file = segment.file()?;
+        let is_large = segment.size() >= RANGE_BYTES_MIN as u64;
+        let period = is_large.then(|| segment.checked.period(&file, version));
         Ok(Some(Self {
             segment: segment.clone(),
-            file: segment.file()?,
+            file,
+            period: period.flatten(),
             version,
             at: Instant::now(),
             share,
@@ -201,26 +213,37 @@ impl Opened {
         len >= RANGE_BYTES_MIN && kernel::is_resident(&self.file, position, len) != Some(false)
     }
 
+    /// The first of the wanted batches, if an earlier check of them still holds.
+    pub(crate) fn find(&self, wanted: Wanted) -> Option<Known> {
+        let period = self.period.as_ref()?;
+        period.find(&self.file, self.segment.size(), wanted)
+    }
+
     /// `batches` were read from this file at `position`, and checked.
     pub(crate) fn into_range(self, position: u64, batches: &[u8], next: Offset) -> FileRange {
-        FileRange(Arc::new(Inner {
-            opened: self,
+        if let Some(period) = &self.period {
+            period.note(position, headers_in(batches));
+        }
+        self.into_known_range(Known {
             position,
             len: batches.len(),
             next,
-            digest: digest(batches),
+            digest: digest(position, batches),
+            is_full: false,
+        })
+    }
+
+    pub(crate) fn into_known_range(mut self, known: Known) -> FileRange {
+        // A range that waits for a socket must not keep the memory of a period that has ended.
+        self.period = None;
+        FileRange(Arc::new(Inner {
+            opened: self,
+            position: known.position,
+            len: known.len,
+            next: known.next,
+            digest: known.digest,
         }))
     }
-}
-
-/// Identifies whole batches by their CRCs and by the fields that a CRC does not cover.
-fn digest(batches: &[u8]) -> u64 {
-    let mut hasher = SipHasher13::new();
-    for header in headers_in(batches) {
-        (header.base_offset.0, header.leader_epoch.0).hash(&mut hasher);
-        (header.batch_length, header.crc).hash(&mut hasher);
-    }
-    hasher.finish()
 }
 
 #[cfg(test)]

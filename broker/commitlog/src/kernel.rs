@@ -8,6 +8,9 @@ use memmap2::MmapRaw;
 /// The number of `cachestat` on x86-64, AArch64 and the other architectures that share Linux's table. `libc` lacks it.
 const SYS_CACHESTAT: libc::c_long = 451;
 
+/// `libc` lacks it for most targets.
+const F_SETSIG: libc::c_int = 10;
+
 /// Whether the page cache has all `len` bytes at `position`. Starts no read.
 ///
 /// `None` if the kernel does not tell: it is older than Linux 6.5, or a seccomp filter refuses the call.
@@ -39,6 +42,30 @@ pub(crate) fn is_resident(file: &File, position: u64, len: usize) -> Option<bool
     let pages = (position + last) / page_bytes - position / page_bytes + 1;
     let [cached, ..] = counts;
     Some(cached >= pages)
+}
+
+/// Whether no other open file or mapping, in any process, refers to the same inode. False if the kernel does not tell.
+///
+/// Only then does the kernel grant a write lease. The lease is returned at once, because every `open` would wait for it.
+/// Two calls for one file must not overlap: the end of a lease resets its signal.
+pub(crate) fn is_only_opener(file: &File) -> bool {
+    let fcntl = |command: libc::c_int, argument: libc::c_int| {
+        // SAFETY: The commands below take an integer and no pointer. The borrow of `file` keeps the descriptor open.
+        let result = unsafe { libc::fcntl(file.as_raw_fd(), command, argument) };
+        result == 0
+    };
+    // An `open` during the lease raises a signal. SIGIO, the default, would end the process. SIGURG is ignored.
+    fcntl(F_SETSIG, libc::SIGURG)
+        && fcntl(libc::F_SETLEASE, libc::F_WRLCK)
+        && fcntl(libc::F_SETLEASE, libc::F_UNLCK)
+}
+
+/// Shortens a file without opening it.
+#[cfg(test)]
+pub(crate) fn truncate(path: &std::ffi::CStr, len: u64) {
+    // SAFETY: The kernel only reads `path`, which ends with a zero byte and outlives the call.
+    let result = unsafe { libc::truncate(path.as_ptr(), len.cast_signed()) };
+    assert_eq!(result, 0);
 }
 
 /// Fills `to` with the bytes of `map` at `offset`.

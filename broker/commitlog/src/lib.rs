@@ -19,6 +19,7 @@
 #![deny(unsafe_code)]
 
 mod buffers;
+mod checked;
 mod checkpoint;
 mod cleaning;
 mod compaction;

@@ -20,6 +20,7 @@ use model::{
 };
 
 pub use fetched::{FetchOptions, Fetched, headers_in};
+pub(crate) use run::Range as Wanted;
 
 use crate::{
     Disk, Epochs, Error,

@@ -29,6 +29,7 @@ use model::{
 
 use crate::{
     Descriptors, Error,
+    checked::Checked,
     descriptors::Closable,
     log::{deleted, files},
 };
@@ -51,6 +52,7 @@ pub(crate) struct Segment {
     /// Who read it past the page cache last.
     passed: Mutex<Option<uncached::Pass>>,
     pub sending: sending::Sending,
+    pub checked: Checked,
 }
 
 /// The newest timestamp in a segment and the last offset of the first batch that has it.
@@ -123,6 +125,7 @@ impl Segment {
             made: AtomicBool::new(true),
             passed: Mutex::new(None),
             sending: sending::Sending::default(),
+            checked: Checked::default(),
         })
     }
 
@@ -264,6 +267,7 @@ impl Segment {
 
     /// Cuts everything from `position` on, where the batch with `offset` begins.
     pub(crate) fn cut(self: &Arc<Self>, position: u64, offset: Offset) -> Result<(), Error> {
+        self.checked.end();
         self.publish(position);
         let path = self.path();
         self.file()?

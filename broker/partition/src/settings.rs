@@ -204,6 +204,7 @@ impl Settings {
                 tombstones_ms: t.delete_retention_ms,
             }),
             delete_delay_ms: t.file_delete_delay_ms,
+            appends_are_checked: true,
             resources: resources.clone(),
             ..commitlog::Config::default()
         }

@@ -12,6 +12,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 
 use super::frame::{self, GREETING_BYTES_MAX, Greeting, HEADER_BYTES, Header, Kind};
+use super::parts::{self, Part};
 
 /// Frames gathered into one vectored write.
 const FRAMES_PER_WRITE: usize = 256;
@@ -27,6 +28,8 @@ pub(super) const GREETING_TIMEOUT: Duration = Duration::from_secs(2);
 struct Frame {
     header: [u8; HEADER_BYTES],
     payload: Bytes,
+    /// The rest of the payload.
+    parts: Vec<Part>,
     _budget: Option<OwnedSemaphorePermit>,
 }
 
@@ -36,6 +39,7 @@ pub(super) struct Outbox {
     frames: mpsc::UnboundedSender<Frame>,
     budget: Arc<Semaphore>,
     budget_units: u32,
+    is_tls: bool,
 }
 
 /// The connection is gone, or (for [`Outbox::try_put`]) its queue is full.
@@ -51,12 +55,18 @@ impl Outbox {
             .unwrap_or(u32::MAX >> 4)
             .max(1);
         let (frames, waiting) = mpsc::unbounded_channel();
+        let is_tls = writer.is_tls();
         tokio::spawn(write_all(writer, waiting));
         Self {
             frames,
             budget: Arc::new(Semaphore::new(units as usize)),
             budget_units: units,
+            is_tls,
         }
+    }
+
+    pub(super) fn is_tls(&self) -> bool {
+        self.is_tls
     }
 
     /// Queues a frame, waiting for room.
@@ -71,7 +81,42 @@ impl Outbox {
             .acquire_many_owned(self.units(payload.len()))
             .await
             .map_err(|_| Rejected { full: false })?;
-        self.queue(kind, service, correlation, payload, Some(permit))
+        self.queue(
+            kind,
+            service,
+            correlation,
+            payload,
+            Vec::new(),
+            Some(permit),
+        )
+    }
+
+    /// As [`Self::put`] for a reply, on a connection without TLS.
+    pub(super) async fn put_parts(
+        &self,
+        service: u8,
+        correlation: u64,
+        mut parts: Vec<Part>,
+    ) -> Result<(), Rejected> {
+        let units = self.units(size_of_parts(&parts));
+        let permit = Arc::clone(&self.budget)
+            .acquire_many_owned(units)
+            .await
+            .map_err(|_| Rejected { full: false })?;
+        // The first bytes share a write with the header and with other frames.
+        let mut first = Bytes::new();
+        if let Some(Part::Bytes(bytes)) = parts.first_mut() {
+            first = std::mem::take(bytes);
+            parts.remove(0);
+        }
+        self.queue(
+            Kind::Reply,
+            service,
+            correlation,
+            first,
+            parts,
+            Some(permit),
+        )
     }
 
     /// Queues a frame if there is room.
@@ -85,12 +130,19 @@ impl Outbox {
         let permit = Arc::clone(&self.budget)
             .try_acquire_many_owned(self.units(payload.len()))
             .map_err(|_| Rejected { full: true })?;
-        self.queue(kind, service, correlation, payload, Some(permit))
+        self.queue(
+            kind,
+            service,
+            correlation,
+            payload,
+            Vec::new(),
+            Some(permit),
+        )
     }
 
     /// Queues a sign of life; these are empty, so they need no room.
     pub(super) fn put_sign(&self, kind: Kind) -> Result<(), Rejected> {
-        self.queue(kind, 0, 0, Bytes::new(), None)
+        self.queue(kind, 0, 0, Bytes::new(), Vec::new(), None)
     }
 
     fn queue(
@@ -99,10 +151,12 @@ impl Outbox {
         service: u8,
         correlation: u64,
         payload: Bytes,
+        parts: Vec<Part>,
         permit: Option<OwnedSemaphorePermit>,
     ) -> Result<(), Rejected> {
+        let len = payload.len() + size_of_parts(&parts);
         let header = Header {
-            payload_len: u32::try_from(payload.len()).map_err(|_| Rejected { full: true })?,
+            payload_len: u32::try_from(len).map_err(|_| Rejected { full: true })?,
             kind,
             service,
             correlation,
@@ -110,6 +164,7 @@ impl Outbox {
         let frame = Frame {
             header: header.encode(),
             payload,
+            parts,
             _budget: permit,
         };
         self.frames
@@ -124,6 +179,10 @@ impl Outbox {
     }
 }
 
+fn size_of_parts(parts: &[Part]) -> usize {
+    parts.iter().map(Part::size_bytes).sum()
+}
+
 async fn write_all(mut writer: Writer, mut waiting: mpsc::UnboundedReceiver<Frame>) {
     let mut frames = Vec::with_capacity(FRAMES_PER_WRITE);
     while waiting.recv_many(&mut frames, FRAMES_PER_WRITE).await > 0 {
@@ -135,6 +194,19 @@ async fn write_all(mut writer: Writer, mut waiting: mpsc::UnboundedReceiver<Fram
 }
 
 async fn write_frames(writer: &mut Writer, frames: &[Frame]) -> io::Result<()> {
+    let mut first = 0;
+    for (index, frame) in frames.iter().enumerate() {
+        if !frame.parts.is_empty() {
+            write_bytes(writer, &frames[first..=index]).await?;
+            parts::write(writer, &frame.parts).await?;
+            first = index + 1;
+        }
+    }
+    write_bytes(writer, &frames[first..]).await
+}
+
+/// Writes the frames without their parts.
+async fn write_bytes(writer: &mut Writer, frames: &[Frame]) -> io::Result<()> {
     let mut parts = Vec::with_capacity(frames.len() * 2);
     for frame in frames {
         parts.push(IoSlice::new(&frame.header));

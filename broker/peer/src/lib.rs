@@ -20,6 +20,7 @@ use uuid::Uuid;
 
 use link::Link;
 use locator::{Locator, Resolver};
+pub use parts::{Part, Region};
 pub use security::Security;
 pub use typed::{Decode, Encode, Json, Question, Unanswered};
 pub use vetting::Vetting;
@@ -29,6 +30,7 @@ mod frame;
 mod link;
 mod listener;
 mod locator;
+mod parts;
 mod security;
 #[cfg(any(test, feature = "testing"))]
 pub mod simulated;
@@ -162,6 +164,17 @@ pub enum Error {
 pub trait Handler: Send + Sync + 'static {
     /// Answers a request. Runs concurrently with other calls of the same peer; started in order.
     fn call(&self, from: BrokerId, request: Bytes) -> BoxFuture<'static, Bytes>;
+
+    /// Whether calls on a connection without TLS go to [`Self::call_with_files`].
+    fn sends_files(&self) -> bool {
+        false
+    }
+
+    /// As [`Self::call`]. The caller gets the parts as one reply.
+    fn call_with_files(&self, from: BrokerId, request: Bytes) -> BoxFuture<'static, Vec<Part>> {
+        let reply = self.call(from, request);
+        Box::pin(async move { vec![Part::Bytes(reply.await)] })
+    }
 
     /// Takes a one-way message, in order per peer. Must not block.
     fn message(&self, from: BrokerId, message: Bytes) {

@@ -10,6 +10,7 @@ use std::sync::Arc;
 use broker_net::{PendingLogin, PendingLogins};
 use bytes::Bytes;
 use futures::FutureExt;
+use futures::future::BoxFuture;
 use model::BrokerId;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Semaphore;
@@ -18,7 +19,7 @@ use tokio::time::timeout;
 pub(super) use self::order::ConnectionOrder;
 use super::connection::{self, Inbox, Outbox};
 use super::frame::{Greeting, Header, Kind, VERSION};
-use super::{Config, Handlers, Identity, Service};
+use super::{Config, Handlers, Identity, Part, Service};
 
 /// Connections that have not greeted yet: more than a cluster has brokers.
 const PENDING_MAX: usize = 256;
@@ -166,20 +167,40 @@ fn answer(
     handlers: &Handlers,
     outbox: Outbox,
 ) -> impl Future<Output = ()> + Send + 'static {
-    let started = call(handlers, from, header.service, request);
+    let (service, correlation) = (header.service, header.correlation);
+    let handler = Service::from_byte(service).and_then(|service| handlers.get(service));
+    let started = handler.and_then(|handler| {
+        begin(from, service, || {
+            match handler.sends_files() && !outbox.is_tls() {
+                true => Started::Parts(handler.call_with_files(from, request)),
+                false => Started::Bytes(handler.call(from, request)),
+            }
+        })
+    });
     async move {
-        let (kind, payload) = match started {
-            Some(reply) => match reply.await {
-                Some(reply) => (Kind::Reply, reply),
-                None => (Kind::Refused, Bytes::new()),
+        let reply = match started {
+            Some(Started::Bytes(reply)) => finish(from, service, reply).await,
+            Some(Started::Parts(reply)) => match finish(from, service, reply).await {
+                Some(parts) => {
+                    let _gone = outbox.put_parts(service, correlation, parts).await;
+                    return;
+                }
+                None => None,
             },
+            None => None,
+        };
+        let (kind, payload) = match reply {
+            Some(reply) => (Kind::Reply, reply),
             None => (Kind::Refused, Bytes::new()),
         };
         // The caller's connection may be gone.
-        let _gone = outbox
-            .put(kind, header.service, header.correlation, payload)
-            .await;
+        let _gone = outbox.put(kind, service, correlation, payload).await;
     }
+}
+
+enum Started {
+    Bytes(BoxFuture<'static, Bytes>),
+    Parts(BoxFuture<'static, Vec<Part>>),
 }
 
 /// Runs a handler; `None` inside = it panicked, `None` outside = there is none or it panicked at once.
@@ -190,16 +211,24 @@ pub(super) fn call(
     request: Bytes,
 ) -> Option<impl Future<Output = Option<Bytes>> + Send + 'static> {
     let handler = handlers.get(Service::from_byte(service)?)?;
-    let future = std::panic::catch_unwind(AssertUnwindSafe(|| handler.call(from, request)))
+    let future = begin(from, service, || handler.call(from, request))?;
+    Some(finish(from, service, future))
+}
+
+/// `None` if the handler panicked.
+fn begin<T>(from: BrokerId, service: u8, call: impl FnOnce() -> T) -> Option<T> {
+    std::panic::catch_unwind(AssertUnwindSafe(call))
         .inspect_err(|_| tracing::error!(peer = %from, service, "handler panicked"))
-        .ok()?;
-    Some(async move {
-        AssertUnwindSafe(future)
-            .catch_unwind()
-            .await
-            .inspect_err(|_| tracing::error!(peer = %from, service, "handler panicked"))
-            .ok()
-    })
+        .ok()
+}
+
+/// `None` if the handler panicked.
+async fn finish<T>(from: BrokerId, service: u8, reply: BoxFuture<'static, T>) -> Option<T> {
+    AssertUnwindSafe(reply)
+        .catch_unwind()
+        .await
+        .inspect_err(|_| tracing::error!(peer = %from, service, "handler panicked"))
+        .ok()
 }
 
 /// Hands a one-way message over; whether anyone took it.

@@ -16,6 +16,7 @@ use uuid::Uuid;
 use super::frame::{self, Greeting, Header, Kind, Malformed};
 use super::{Address, Config, Error, Handler, Identity, Loss, Mesh, Service};
 
+mod files;
 mod reconnects;
 mod secured;
 

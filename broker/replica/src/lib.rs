@@ -46,7 +46,7 @@ pub use producers::Prepared;
 pub use proposal::{Next, Proposal, Verdict};
 pub use refilling::Refill;
 pub use restoring::Restoring;
-pub use serving::{Answer, Looked, Source, Standing, epoch_end, is_diverging, look};
+pub use serving::{Answer, Looked, Source, Standing, epoch_end, is_diverging, look, look_by};
 pub use summaries::Summaries;
 pub use sync::{SyncTask, run_all};
 pub use watermark::Watermarks;

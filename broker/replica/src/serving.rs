@@ -107,6 +107,20 @@ pub fn look(
     source: Source,
     high_watermark: impl FnOnce() -> Offset,
 ) -> Looked {
+    let read = |from, end| match source {
+        Source::Memory => reader.read_cached(from, end, bytes_max),
+        Source::Disk => reader.read_until(from, end, bytes_max).map(Some),
+    };
+    look_by(reader, standing, read, high_watermark)
+}
+
+/// As [`look`], with batches that `read` gives from one offset up to another. It gives `None` if only the disk has them.
+pub fn look_by(
+    reader: &Reader,
+    standing: &Standing,
+    read: impl FnOnce(Offset, Offset) -> Result<Option<Vec<Bytes>>, Error>,
+    high_watermark: impl FnOnce() -> Offset,
+) -> Looked {
     let from = standing.position.next;
     if let Some(known) = parting(reader, standing) {
         return Looked::Answer(Answer::Diverging { from, known });
@@ -118,11 +132,7 @@ pub fn look(
     if from == end {
         return Looked::Nothing;
     }
-    let read = match source {
-        Source::Memory => reader.read_cached(from, end, bytes_max),
-        Source::Disk => reader.read_until(from, end, bytes_max).map(Some),
-    };
-    match read {
+    match read(from, end) {
         Ok(Some(batches)) => Looked::Answer(Answer::Records {
             from,
             high_watermark: high_watermark(),

@@ -129,6 +129,10 @@ impl Log {
             self.active_first_ms = headers.first().map(|h| h.max_timestamp);
         }
         let bytes = headers.iter().map(|h| h.size_bytes() as u64).sum();
+        let period = match self.config.appends_are_checked {
+            true => crate::checked::before_append(&segment, bytes),
+            false => None,
+        };
         let reserved = self.shared().disk.reserve(&self.shared().dir, bytes);
         let written = reserved
             .map_err(|e| Error::io("write", segment.path())(e))
@@ -149,6 +153,9 @@ impl Log {
                 return Err(e);
             }
             position += header.size_bytes() as u64;
+        }
+        if let Some(period) = period {
+            period.note(before, headers.iter().copied());
         }
         self.note_epochs(headers);
         let mut tail = self

@@ -53,8 +53,10 @@ impl Chunks<'_> {
         self.is_cold = cold.is_some();
         let read = match (cold, self.checked_in, for_kept) {
             (Some(bytes), ..) => return Ok(bytes),
-            (None, Some(file), _) => read_into_buffer(file, position, len, self.buffers),
-            (None, None, Some(_)) => read_into_buffer(&*segment.file()?, position, len, for_kept),
+            (None, Some(file), _) => read_into_buffer(segment, file, position, len, self.buffers),
+            (None, None, Some(_)) => {
+                read_into_buffer(segment, &*segment.file()?, position, len, for_kept)
+            }
             (None, None, None) => return scan::read_at(segment, position, len),
         };
         read.map_err(|error| Error::io("read", segment.path())(error))
@@ -63,11 +65,13 @@ impl Chunks<'_> {
 
 /// Fewer than `len` bytes only at the end of the file.
 fn read_into_buffer(
+    segment: &Segment,
     file: &File,
     position: u64,
     len: usize,
     buffers: Option<&Arc<Buffers>>,
 ) -> io::Result<Bytes> {
+    segment.checked.before_read(file, position, len);
     let mut buffer = Buffer::new(len, buffers);
     let mut filled = 0;
     while filled < len {

@@ -43,6 +43,14 @@ impl From<Vec<Bytes>> for Fetched {
 }
 
 impl Fetched {
+    /// The offset after the last batch.
+    pub fn next_offset(&self) -> Option<Offset> {
+        match self.batches.last() {
+            Some(run) => headers_in(run).last().map(|header| header.next_offset()),
+            None => self.files.last().map(FileRange::next_offset),
+        }
+    }
+
     fn is_empty(&self) -> bool {
         self.files.is_empty() && self.batches.is_empty()
     }
@@ -67,12 +75,23 @@ impl Fetched {
                 bytes_max: left,
                 at_least_one: found.is_empty(),
             };
-            let opened = match options.ranges {
+            let mut opened = match options.ranges {
                 Some(budget) if found.batches.is_empty() && left >= RANGE_BYTES_MIN => {
                     Opened::new(&segment, budget)?
                 }
                 _ => None,
             };
+            if let Some(known) = opened.as_ref().and_then(|opened| opened.find(range))
+                && let Some(opened) = opened.take()
+            {
+                left = left.saturating_sub(known.len);
+                from = known.next;
+                found.files.push(opened.into_known_range(known));
+                if known.is_full || left == 0 {
+                    break;
+                }
+                continue;
+            }
             let mut chunks = Chunks {
                 segment: &segment,
                 checked_in: opened.as_ref().map(|opened| &*opened.file),

@@ -27,7 +27,7 @@ const LOOK_AHEAD_BYTES: usize = 16 << 10;
 
 /// What is wanted of a segment.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Range {
+pub(crate) struct Range {
     /// An offset of the first batch.
     pub from: Offset,
     /// Batches end below it.
@@ -122,6 +122,8 @@ impl Run {
             if order.is_in_doubt() {
                 sure = found;
             }
+            #[cfg(test)]
+            crate::checked::tests::count_checksum();
             // Of those that are passed over, too: they say where the next one begins.
             let sound = batch
                 .verify_crc()
@@ -184,6 +186,8 @@ impl Found {
         (position, source): (u64, Invalid),
         from: Offset,
     ) -> Result<Option<Run>, Error> {
+        // The damaged batch may be one that the segment remembers as checked.
+        segment.checked.end();
         match self.next {
             Some(_) => Ok(self.run(chunk, chunk_position)),
             None => Err(corrupt(segment, position, from, source)),

@@ -24,6 +24,7 @@ pub(crate) fn read_at(segment: &Arc<Segment>, position: u64, len: usize) -> Resu
     let available = segment.size().saturating_sub(position);
     let len = len.min(usize::try_from(available).unwrap_or(usize::MAX));
     let file = segment.file()?;
+    segment.checked.before_read(&file, position, len);
     let mut bytes = Vec::with_capacity(len);
     while bytes.len() < len {
         let wanted = len - bytes.len();
@@ -46,7 +47,9 @@ pub(crate) fn header_at(segment: &Arc<Segment>, position: u64) -> Result<Option<
         return Ok(None);
     }
     let mut bytes = [0; HEADER_BYTES];
-    match segment.file()?.read_exact_at(&mut bytes, position) {
+    let file = segment.file()?;
+    segment.checked.before_read(&file, position, HEADER_BYTES);
+    match file.read_exact_at(&mut bytes, position) {
         Ok(()) => Ok(Header::parse(&bytes).ok()),
         Err(e) if e.kind() == std::io::ErrorKind::UnexpectedEof => Ok(None),
         Err(e) => Err(Error::io("read", segment.path())(e)),

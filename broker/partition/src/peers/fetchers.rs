@@ -306,7 +306,7 @@ impl Fetcher {
                 continue;
             };
             if let Some(throttle) = self.throttle(replica) {
-                throttle.count(&answer);
+                throttle.count(&answer, answer.size_bytes());
             }
             written.push(apply(partition, replica, epoch, answer));
         }

@@ -1,5 +1,6 @@
 //! Bytes of the sessions between brokers.
 
+use broker_peer::Part;
 use bytes::{Buf, BufMut, Bytes, BytesMut, TryGetError};
 use machine::replica::Position;
 use model::{Epoch, Offset, TopicId, TopicPartition};
@@ -33,6 +34,9 @@ pub(super) enum Response {
     UnknownSession,
     Partitions(Vec<(TopicPartition, Epoch, Answer)>),
 }
+
+/// An answer for one partition, and the file ranges that come before its batches.
+pub(super) type Outgoing = (TopicPartition, Epoch, Answer, Vec<Part>);
 
 /// Bytes that are no request or answer.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -144,9 +148,38 @@ impl Response {
         for (partition, epoch, answer) in partitions {
             put_partition(&mut out, partition);
             out.put_i32(epoch.0);
-            put_answer(&mut out, answer);
+            for run in put_answer(&mut out, answer, 0) {
+                put_run(&mut out, run);
+            }
         }
         out.into()
+    }
+
+    /// The bytes that [`Self::encode`] would give if the file ranges were among the batches.
+    pub(super) fn encode_with_files(partitions: Vec<Outgoing>) -> Vec<Part> {
+        let size: usize = partitions
+            .iter()
+            .map(|(_, _, answer, _)| 64 + copied_bytes(answer))
+            .sum();
+        let mut parts = Vec::new();
+        let mut out: Vec<u8> = Vec::with_capacity(8 + size);
+        out.put_u8(0);
+        put_count(&mut out, partitions.len());
+        for (partition, epoch, answer, files) in partitions {
+            put_partition(&mut out, partition);
+            out.put_i32(epoch.0);
+            let file_bytes = files.iter().map(Part::size_bytes).sum();
+            let runs = put_answer(&mut out, answer, file_bytes);
+            if !files.is_empty() {
+                parts.push(Part::Bytes(std::mem::take(&mut out).into()));
+                parts.extend(files);
+            }
+            for run in runs {
+                put_run(&mut out, run);
+            }
+        }
+        parts.push(Part::Bytes(out.into()));
+        parts
     }
 
     pub(super) fn decode(mut b: Bytes) -> Result<Self, Malformed> {
@@ -182,8 +215,9 @@ fn put_run(out: &mut Vec<u8>, run: Bytes) {
     *out = grown;
 }
 
-fn put_answer(out: &mut Vec<u8>, answer: Answer) {
-    let size_bytes = answer.size_bytes();
+/// Puts all but the batches, and returns those. `file_bytes` of other batches go between.
+fn put_answer(out: &mut Vec<u8>, answer: Answer, file_bytes: usize) -> Vec<Bytes> {
+    let size_bytes = file_bytes + answer.size_bytes();
     match answer {
         Answer::Records {
             from,
@@ -196,9 +230,7 @@ fn put_answer(out: &mut Vec<u8>, answer: Answer) {
             out.put_i64(high_watermark.0);
             out.put_i64(log_start.0);
             put_count(out, size_bytes);
-            for run in batches {
-                put_run(out, run);
-            }
+            return batches;
         }
         Answer::Diverging { from, known } => {
             out.put_u8(1);
@@ -212,6 +244,7 @@ fn put_answer(out: &mut Vec<u8>, answer: Answer) {
             out.put_i64(start.0);
         }
     }
+    Vec::new()
 }
 
 fn get_answer(b: &mut Bytes) -> Result<Answer, Malformed> {
@@ -357,6 +390,39 @@ mod tests {
         for cut in 1..bytes.len() {
             assert_eq!(Response::decode(bytes.slice(..cut)), Err(Malformed));
         }
+    }
+
+    #[test]
+    fn file_ranges_do_not_change_the_bytes_of_a_response() {
+        let records = |runs: &[&'static str]| Answer::Records {
+            from: Offset(9),
+            high_watermark: Offset(8),
+            log_start: Offset(0),
+            batches: runs.iter().map(|run| Bytes::from(*run)).collect(),
+        };
+        let file = |content: &'static str| Part::Bytes(Bytes::from(content));
+        let parts = Response::encode_with_files(vec![
+            (
+                partition(1),
+                Epoch(2),
+                records(&["c"]),
+                vec![file("a"), file("b")],
+            ),
+            (partition(2), Epoch(2), records(&["d"]), Vec::new()),
+            (partition(3), Epoch(2), records(&[]), vec![file("e")]),
+        ]);
+        let mut joined = Vec::new();
+        for part in parts {
+            if let Part::Bytes(bytes) = part {
+                joined.extend_from_slice(&bytes);
+            }
+        }
+        let copied = Response::Partitions(vec![
+            (partition(1), Epoch(2), records(&["abc"])),
+            (partition(2), Epoch(2), records(&["d"])),
+            (partition(3), Epoch(2), records(&["e"])),
+        ]);
+        assert_eq!(Bytes::from(joined), copied.encode());
     }
 
     #[test]

@@ -1,6 +1,7 @@
 //! The leader's side: who follows what from here, and how far each has come.
 
 mod draft;
+mod files;
 #[cfg(test)]
 mod tests;
 
@@ -13,7 +14,7 @@ use std::{
     time::Duration,
 };
 
-use broker_peer as peer;
+use broker_peer::{self as peer, Part};
 use bytes::Bytes;
 use futures::{FutureExt, future::BoxFuture};
 use machine::replica::nearby;
@@ -22,15 +23,21 @@ use parking_lot::{Mutex, RwLock};
 use replica::{Answer, Standing};
 use tokio::{sync::Notify, time::Instant};
 
-use self::draft::{Draft, Found, Look};
+use self::{
+    draft::{Draft, Found, Look},
+    files::{Files, Means},
+};
 use super::{
     Throttles,
-    frame::{Request, Response},
+    frame::{Outgoing, Request, Response},
 };
 use crate::{Config, Handle, Roster, Source, driver::Job, handle::Role};
 
 /// Pause before a log that could not be read is tried again.
 const READ_AGAIN: Duration = Duration::from_secs(1);
+
+/// File ranges that no request takes within this time are dropped. They keep deleted segments on the disk.
+const FILES_WAIT_MAX: Duration = Duration::from_secs(5);
 
 /// Sessions of the followers of this broker. Cheap to clone.
 #[derive(Clone)]
@@ -40,6 +47,7 @@ struct Inner {
     this: BrokerId,
     throttles: Arc<Throttles>,
     roster: Roster,
+    means: Means,
     wait: Duration,
     partition_bytes_max: usize,
     response_bytes_max: usize,
@@ -61,6 +69,8 @@ pub(crate) struct Moved {
 struct Session {
     number: u64,
     follower: BrokerId,
+    /// Set on a connection that takes file ranges.
+    files: Option<Arc<Files>>,
     state: Mutex<State>,
     /// Something to say, or a newer request.
     news: Notify,
@@ -91,6 +101,8 @@ struct Entry {
     standing: Standing,
     /// Records were sent from here and the follower has not said what became of them.
     sent: bool,
+    /// An answer for this position had file ranges. If the follower asks again, it has refused them: it gets a checked copy.
+    had_files: bool,
     /// The machine knows the standing.
     reported: bool,
     /// Watermark that the follower was told last.
@@ -109,6 +121,7 @@ impl Sessions {
         Self(Arc::new(Inner {
             this,
             throttles,
+            means: Means::new(roster.lenders().clone()),
             roster,
             wait: Duration::from_millis(config.fetch_wait_ms),
             partition_bytes_max: config.fetch_bytes_max,
@@ -149,11 +162,17 @@ impl Sessions {
     }
 
     /// Takes a request in; order among the requests of a session is that of the calls.
-    fn take(&self, from: BrokerId, request: Request) -> Option<(Arc<Session>, u64)> {
+    fn take(
+        &self,
+        from: BrokerId,
+        request: Request,
+        sends_files: bool,
+    ) -> Option<(Arc<Session>, u64)> {
         let session = if request.full {
             let session = Arc::new(Session {
                 number: request.session,
                 follower: from,
+                files: sends_files.then(|| Files::new(&self.0.means)),
                 state: Mutex::default(),
                 news: Notify::new(),
             });
@@ -165,7 +184,7 @@ impl Sessions {
             session
         } else {
             let session = self.0.by_follower.read().get(&from).cloned()?;
-            if session.number != request.session {
+            if session.number != request.session || session.files.is_some() != sends_files {
                 return None;
             }
             session
@@ -181,8 +200,12 @@ impl Sessions {
                     .entries
                     .get(&partition)
                     .map_or(Offset::UNKNOWN, |e| e.told);
+                let had_files = state.entries.get(&partition).is_some_and(|e| {
+                    e.had_files && e.standing.position.next == standing.position.next
+                });
                 let entry = Entry {
                     standing,
+                    had_files,
                     sent: false,
                     reported: false,
                     told,
@@ -252,7 +275,7 @@ impl Sessions {
         leads.then_some(handle)
     }
 
-    async fn answer(self, session: Arc<Session>, turn: u64) -> Response {
+    async fn answer(self, session: Arc<Session>, turn: u64) -> Vec<Outgoing> {
         let over = tokio::time::sleep(self.0.wait);
         tokio::pin!(over);
         loop {
@@ -262,13 +285,13 @@ impl Sessions {
             news.as_mut().enable();
             let (found, superseded) = self.collect(&session, turn);
             if !found.is_empty() || superseded {
-                return Response::Partitions(found);
+                return found;
             }
             let rested = session.state.lock().resting.values().min().copied();
             tokio::select! {
                 () = news => {}
                 () = super::throttle::until(rested) => {}
-                () = &mut over => return Response::Partitions(self.watermarks(&session)),
+                () = &mut over => return self.watermarks(&session),
             }
         }
     }
@@ -276,11 +299,7 @@ impl Sessions {
     /// What there is to say now, up to the bound of an answer; and whether a newer request waits. Never
     /// waits for the disk: what only that has is read meanwhile and found the next time, so that a slow
     /// or failing log holds up no other.
-    fn collect(
-        &self,
-        session: &Arc<Session>,
-        turn: u64,
-    ) -> (Vec<(TopicPartition, Epoch, Answer)>, bool) {
+    fn collect(&self, session: &Arc<Session>, turn: u64) -> (Vec<Outgoing>, bool) {
         let (read, looks) = {
             let mut state = session.state.lock();
             if state.turn != turn {
@@ -306,10 +325,16 @@ impl Sessions {
                 return None;
             }
             entry.sent = true;
+            entry.had_files |= !found.files.is_empty();
             if let Answer::Records { high_watermark, .. } = &found.answer {
                 entry.told = *high_watermark;
             }
-            Some((found.partition, found.standing.epoch, found.answer))
+            Some((
+                found.partition,
+                found.standing.epoch,
+                found.answer,
+                found.files,
+            ))
         });
         let found = found.collect();
         let beyond = !draft.beyond.is_empty();
@@ -352,7 +377,8 @@ impl Sessions {
             state.rest(partitions, READ_AGAIN);
             return;
         };
-        {
+        let has_files = draft.found.iter().any(|found| !found.files.is_empty());
+        let turn = {
             let mut state = session.state.lock();
             state.reading = false;
             state.read = draft.found;
@@ -360,8 +386,13 @@ impl Sessions {
             state.ready.extend(draft.beyond);
             state.rest(draft.unreadable, READ_AGAIN);
             state.rest(draft.paused, draft.pause);
-        }
+            state.turn
+        };
         session.news.notify_waiters();
+        if has_files {
+            tokio::time::sleep(FILES_WAIT_MAX).await;
+            session.drop_read_unless_asked_after(turn);
+        }
     }
 
     /// Those of `partitions` that are led here and whose follower waits for an answer.
@@ -381,6 +412,7 @@ impl Sessions {
                 told: entry.told,
                 follower: session.follower,
                 limit: self.limit(&handle, session.follower),
+                files: session.files.clone().filter(|_| !entry.had_files),
                 handle,
             })
         });
@@ -394,7 +426,7 @@ impl Sessions {
     }
 
     /// Watermarks that moved since the followers were told, without records.
-    fn watermarks(&self, session: &Session) -> Vec<(TopicPartition, Epoch, Answer)> {
+    fn watermarks(&self, session: &Session) -> Vec<Outgoing> {
         let mut state = session.state.lock();
         let State { entries, moved, .. } = &mut *state;
         let mut found = Vec::new();
@@ -419,29 +451,57 @@ impl Sessions {
                     log_start: handle.0.reader.start_offset(),
                     batches: Vec::new(),
                 };
-                found.push((partition, epoch, answer));
+                found.push((partition, epoch, answer, Vec::new()));
             }
         }
         found
+    }
+
+    fn take_bytes(
+        &self,
+        from: BrokerId,
+        request: Bytes,
+        sends_files: bool,
+    ) -> Option<(Arc<Session>, u64)> {
+        match Request::decode(request) {
+            Ok(request) => self.take(from, request, sends_files),
+            Err(malformed) => {
+                tracing::warn!(broker = %from, %malformed, "follower's request is ignored");
+                None
+            }
+        }
     }
 }
 
 impl peer::Handler for Sessions {
     fn call(&self, from: BrokerId, request: Bytes) -> BoxFuture<'static, Bytes> {
-        let taken = match Request::decode(request) {
-            Ok(request) => self.take(from, request),
-            Err(malformed) => {
-                tracing::warn!(broker = %from, %malformed, "follower's request is ignored");
-                None
-            }
-        };
+        let taken = self.take_bytes(from, request, false);
+        let sessions = self.clone();
+        async move {
+            let Some((session, turn)) = taken else {
+                return Response::UnknownSession.encode();
+            };
+            let found = sessions.answer(session, turn).await.into_iter();
+            let found = found.map(|(partition, epoch, answer, _)| (partition, epoch, answer));
+            Response::Partitions(found.collect()).encode()
+        }
+        .boxed()
+    }
+
+    fn sends_files(&self) -> bool {
+        true
+    }
+
+    fn call_with_files(&self, from: BrokerId, request: Bytes) -> BoxFuture<'static, Vec<Part>> {
+        let taken = self.take_bytes(from, request, true);
         let sessions = self.clone();
         async move {
             match taken {
-                Some((session, turn)) => sessions.answer(session, turn).await,
-                None => Response::UnknownSession,
+                Some((session, turn)) => {
+                    Response::encode_with_files(sessions.answer(session, turn).await)
+                }
+                None => vec![Part::Bytes(Response::UnknownSession.encode())],
             }
-            .encode()
         }
         .boxed()
     }
@@ -482,6 +542,14 @@ impl State {
 // === impl Session ===
 
 impl Session {
+    fn drop_read_unless_asked_after(&self, turn: u64) {
+        let mut state = self.state.lock();
+        if state.turn == turn {
+            let read = std::mem::take(&mut state.read);
+            state.ready.extend(read.iter().map(|found| found.partition));
+        }
+    }
+
     fn look_at(&self, partition: TopicPartition) {
         let wanted = self.state.lock().look_at(partition);
         if wanted {

@@ -117,12 +117,13 @@ impl Throttles {
 }
 
 impl Bounds<'_> {
-    pub(super) fn count(&self, answer: &Answer) {
+    /// `bytes` includes the answer's file ranges.
+    pub(super) fn count(&self, answer: &Answer, bytes: usize) {
         if let Some(throttle) = self.throttle {
-            throttle.count(answer.size_bytes());
+            throttle.count(bytes);
         }
         if let Some(yielding) = self.yielding {
-            yielding.count(self.replica, answer, Instant::now());
+            yielding.count(self.replica, answer, bytes, Instant::now());
         }
     }
 

@@ -159,3 +159,26 @@ fn cut_inside_a_batch_leaves_nothing_noted_beyond_where_the_log_ends() {
     assert_eq!(local.delivering.due.readable_end(Offset(9)), Offset(3));
     assert_eq!(local.watermarks.of(partition), Some(Offset(3)));
 }
+
+/// A leader sends zeros for the part of a file range that it cannot read.
+#[test]
+fn batches_that_end_in_zeros_are_refused() {
+    let directory = tempfile::tempdir().unwrap();
+    let mut local = follower(directory.path());
+    let whole = [batch(0), batch(3)].concat();
+    for sent in 0..whole.len() {
+        let mut run = whole.clone();
+        run[sent..].fill(0);
+        if run == whole {
+            continue;
+        }
+        let answer = Answer::Records {
+            from: Offset(0),
+            high_watermark: Offset(6),
+            log_start: Offset(0),
+            batches: vec![run.into()],
+        };
+        assert!(!local.fetched(Epoch(0), answer, 0).0, "{sent}");
+        assert_eq!(local.log().end_offset(), Offset(0));
+    }
+}

@@ -1,13 +1,14 @@
 //! Putting one answer together: what there is to say of each partition, within the bound of an answer.
 
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
+use broker_peer::Part;
 use broker_runtime::background::STEP_BYTES;
 use model::{BrokerId, Offset, TopicPartition};
 use replica::{Answer, Looked, Source, Standing};
 use tokio::time::Instant;
 
-use super::Sessions;
+use super::{Sessions, files::Files};
 use crate::Handle;
 use crate::settings::Limit;
 
@@ -21,6 +22,8 @@ pub(super) struct Look {
     pub(super) follower: BrokerId,
     /// The rate that holds for it while it is not in sync.
     pub(super) limit: Option<Limit>,
+    /// Set if the answer may have file ranges.
+    pub(super) files: Option<Arc<Files>>,
 }
 
 /// What there is to say to a follower that stands there.
@@ -28,6 +31,14 @@ pub(super) struct Found {
     pub(super) partition: TopicPartition,
     pub(super) standing: Standing,
     pub(super) answer: Answer,
+    /// Batches that come before those of the answer.
+    pub(super) files: Vec<Part>,
+}
+
+impl Found {
+    fn size_bytes(&self) -> usize {
+        self.answer.size_bytes() + self.files.iter().map(Part::size_bytes).sum::<usize>()
+    }
 }
 
 /// An answer that is being put together.
@@ -47,7 +58,7 @@ pub(super) struct Draft {
 
 impl Draft {
     pub(super) fn new(sessions: &Sessions, found: Vec<Found>) -> Self {
-        let taken: usize = found.iter().map(|f| f.answer.size_bytes()).sum();
+        let taken: usize = found.iter().map(Found::size_bytes).sum();
         Self {
             bytes_left: sessions.0.response_bytes_max.saturating_sub(taken),
             step_left: STEP_BYTES.saturating_sub(taken),
@@ -88,24 +99,40 @@ impl Draft {
             bytes_max = bytes_max.min(self.step_left);
         }
         let shared = &look.handle.0;
-        let looked = replica::look(&shared.reader, &look.standing, bytes_max, source, || {
-            shared.snapshot.read().high_watermark
-        });
+        let (reader, standing) = (&shared.reader, &look.standing);
+        let high_watermark = || shared.snapshot.read().high_watermark;
+        let mut ranges = Vec::new();
+        let looked = match look.files.as_ref().filter(|_| source == Source::Disk) {
+            Some(files) => {
+                let read = |from: Offset, _end: Offset| {
+                    let read = files.read(reader, from, high_watermark(), bytes_max);
+                    read.map(|(parts, batches)| {
+                        ranges = parts;
+                        Some(batches)
+                    })
+                };
+                replica::look_by(reader, standing, read, high_watermark)
+            }
+            None => replica::look(reader, standing, bytes_max, source, high_watermark),
+        };
         match looked {
             Looked::Nothing => self.tell_ends(look),
             Looked::Answer(answer) => {
-                self.bytes_left = self.bytes_left.saturating_sub(answer.size_bytes());
-                if let Some(throttle) = throttle {
-                    throttle.count(&answer);
-                }
-                if is_step {
-                    self.step_left = self.step_left.saturating_sub(answer.size_bytes());
-                }
-                self.found.push(Found {
+                let found = Found {
                     partition: look.partition,
                     standing: look.standing,
                     answer,
-                });
+                    files: ranges,
+                };
+                let bytes = found.size_bytes();
+                self.bytes_left = self.bytes_left.saturating_sub(bytes);
+                if let Some(throttle) = throttle {
+                    throttle.count(&found.answer, bytes);
+                }
+                if is_step {
+                    self.step_left = self.step_left.saturating_sub(bytes);
+                }
+                self.found.push(found);
             }
             Looked::Cold => self.cold.push(look.partition),
             Looked::Unreadable(error) => {
@@ -141,6 +168,7 @@ impl Draft {
                 log_start,
                 batches: Vec::new(),
             },
+            files: Vec::new(),
         });
     }
 }

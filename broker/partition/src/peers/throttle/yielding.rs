@@ -51,7 +51,7 @@ impl Yielding {
         self.0.lock().pacer.is_limited()
     }
 
-    pub(super) fn count(&self, replica: NewReplica, answer: &Answer, now: Instant) {
+    pub(super) fn count(&self, replica: NewReplica, answer: &Answer, bytes: usize, now: Instant) {
         let Answer::Records {
             from,
             high_watermark,
@@ -60,7 +60,7 @@ impl Yielding {
         else {
             return;
         };
-        let (bytes, lag) = (answer.size_bytes(), high_watermark.0.saturating_sub(from.0));
+        let lag = high_watermark.0.saturating_sub(from.0);
         let mut state = self.0.lock();
         let before = state.lags.get(&replica).map_or(i64::MAX, |of| of.lowest);
         let after = Lag {
@@ -116,7 +116,7 @@ mod tests {
                 log_start: Offset(0),
                 batches: vec![vec![0_u8; STEP_BYTES].into()],
             };
-            yielding.count(NEW, &answer, now);
+            yielding.count(NEW, &answer, STEP_BYTES, now);
             assert_eq!(yielding.is_caught_up(NEW), lag == 0);
             yielding.pause(NEW, now).is_some()
         })

@@ -1,0 +1,81 @@
+//! A reply with parts that go from a file to the socket. On the wire it is an ordinary frame.
+
+use std::io;
+use std::os::fd::BorrowedFd;
+use std::time::Duration;
+
+use broker_net::Writer;
+use bytes::Bytes;
+use futures::future::BoxFuture;
+use tokio::io::AsyncWriteExt;
+use tokio::time::{Instant, timeout};
+
+/// How long one frame waits for all its regions to load. Signs of life and other replies wait behind it.
+const LOAD_WAIT_MAX: Duration = Duration::from_millis(100);
+
+/// A piece of a reply's payload.
+pub enum Part {
+    Bytes(Bytes),
+    File(Box<dyn Region>),
+}
+
+/// Bytes of a file.
+///
+/// The frame's length is sent before them, and a closed connection would look like the end of this broker. So bytes that
+/// can be neither sent nor loaded in time **arrive as zeros**. The service must detect that with a checksum of its own.
+pub trait Region: Send + Sync {
+    fn size_bytes(&self) -> usize;
+
+    /// Hands the bytes after the first `skip` to a non-blocking socket, and tells how many it took. Must not read the
+    /// disk. `None` if the rest has to come from [`Self::load`].
+    ///
+    /// # Errors
+    /// `WouldBlock`. Any other error ends the connection.
+    fn send(&self, socket: BorrowedFd<'_>, skip: usize) -> io::Result<Option<usize>>;
+
+    /// All bytes of the region, read on another thread. `None` if they are gone.
+    fn load(&self) -> BoxFuture<'static, Option<Bytes>>;
+}
+
+impl Part {
+    pub fn size_bytes(&self) -> usize {
+        match self {
+            Self::Bytes(bytes) => bytes.len(),
+            Self::File(region) => region.size_bytes(),
+        }
+    }
+}
+
+/// Needs a connection without TLS.
+pub(super) async fn write(writer: &mut Writer, parts: &[Part]) -> io::Result<()> {
+    let mut wait_left = LOAD_WAIT_MAX;
+    for part in parts {
+        let size = part.size_bytes();
+        let mut sent = 0;
+        let rest = match part {
+            Part::Bytes(bytes) => bytes.clone(),
+            Part::File(region) => {
+                while sent < size {
+                    let skip = sent;
+                    let taken = writer.write_with(|socket| region.send(socket, skip));
+                    match taken.await? {
+                        Some(taken) if taken > 0 => sent += taken,
+                        _ => break,
+                    }
+                }
+                if sent >= size {
+                    continue;
+                }
+                let began = Instant::now();
+                let loaded = timeout(wait_left, region.load()).await;
+                wait_left = wait_left.saturating_sub(began.elapsed());
+                match loaded {
+                    Ok(Some(bytes)) if bytes.len() == size => bytes.slice(sent..),
+                    _ => Bytes::from(vec![0; size - sent]),
+                }
+            }
+        };
+        writer.write_all(&rest).await?;
+    }
+    Ok(())
+}
