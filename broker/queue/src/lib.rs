@@ -158,7 +158,7 @@ impl Default for Config {
             linger: Duration::from_millis(1),
             stranded_grace: Duration::from_secs(5),
             consumer_grace: Duration::from_secs(5),
-            move_bytes_per_second: 50 << 20,
+            move_bytes_per_second: i64::MAX.cast_unsigned(),
         }
     }
 }
