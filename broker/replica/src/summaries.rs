@@ -13,7 +13,7 @@
 mod tests;
 
 use std::{
-    collections::HashMap,
+    collections::BTreeMap,
     fs,
     path::{Path, PathBuf},
     sync::{Mutex, MutexGuard, PoisonError},
@@ -38,7 +38,7 @@ const UNCOUNTED_BYTES_MAX: u64 = 64 << 10;
 pub struct Summaries {
     path: PathBuf,
     /// From the file, by topic id and partition.
-    loaded: Mutex<HashMap<(u128, i32), Summary>>,
+    loaded: Mutex<BTreeMap<(u128, i32), Summary>>,
     /// The entries of the next file.
     noted: Mutex<Vec<u8>>,
 }
@@ -167,12 +167,12 @@ impl Local {
     }
 }
 
-fn decode(bytes: &[u8]) -> Option<HashMap<(u128, i32), Summary>> {
+fn decode(bytes: &[u8]) -> Option<BTreeMap<(u128, i32), Summary>> {
     let (mut bytes, stored_sum) = bytes.split_last_chunk::<4>()?;
     if *stored_sum != sum(bytes) || bytes.try_get_u8().ok()? != FORMAT {
         return None;
     }
-    let mut summaries = HashMap::new();
+    let mut summaries = BTreeMap::new();
     while bytes.has_remaining() {
         let partition = (bytes.try_get_u128().ok()?, bytes.try_get_i32().ok()?);
         let (log, producers) = (part(&mut bytes)?, part(&mut bytes)?);

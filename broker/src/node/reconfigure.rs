@@ -62,6 +62,6 @@ impl Reconfigured {
     }
 }
 
-pub(super) fn configure_background(background: &Background, config: &Config) {
+pub(super) fn configure_background(background: &Background, config: &broker_config::Config) {
     background.enable(config.is_set_or_absent("millrace.background.yield"));
 }
