@@ -18,7 +18,7 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use crate::clock;
-use control::{Control, Live, Progress};
+use control::{Control, Live, Lowest, Progress};
 
 /// The size of a step while the budget is limited. A larger step delays live traffic for longer at a time.
 pub const STEP_BYTES: usize = 1 << 20;
@@ -76,8 +76,8 @@ pub struct Pacer {
     background: Background,
     kind: Kind,
     progress: Option<Progress>,
-    /// The backlog at the last pause of [`Self::after_gaining`], and the time of that pause.
-    lowest: Option<(u64, Duration)>,
+    /// Only for [`Self::after_gaining`].
+    lowest: Option<Lowest>,
 }
 
 impl Kind {

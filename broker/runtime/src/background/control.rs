@@ -49,6 +49,17 @@ pub(super) struct Progress {
     due: Duration,
 }
 
+/// The size below which a backlog must fall before the next pause.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Lowest {
+    backlog: u64,
+    at: Duration,
+    /// Whether the work was allowed to pause at that size.
+    is_pause: bool,
+    /// The first size after that pause.
+    after_pause: Option<u64>,
+}
+
 #[derive(Debug)]
 pub(super) struct Control {
     rate: f64,
@@ -73,6 +84,13 @@ impl Progress {
             resumed: now,
             due: now,
         }
+    }
+}
+
+impl Lowest {
+    /// It does not expire while the work makes up for its pause. Work that is barely faster than its source would never end.
+    fn holds(&self, backlog: u64, now: Duration) -> bool {
+        now < self.at + LOWEST_EXPIRES || self.after_pause.is_some_and(|size| backlog < size)
     }
 }
 
@@ -205,18 +223,25 @@ impl Control {
     }
 }
 
-/// Whether `backlog` is below its size at the last pause. `lowest` keeps that size and its time.
-pub(super) fn gains(lowest: &mut Option<(u64, Duration)>, backlog: u64, now: Duration) -> bool {
-    match *lowest {
-        Some((size, at)) if now < at + LOWEST_EXPIRES => {
-            if backlog < size {
-                *lowest = Some((backlog, now));
+/// Whether `backlog` is below its size at the last pause. Keeps `lowest` up to date.
+pub(super) fn gains(lowest: &mut Option<Lowest>, backlog: u64, now: Duration) -> bool {
+    let is_lower = match lowest {
+        Some(last) if last.holds(backlog, now) => {
+            if backlog >= last.backlog {
+                if last.is_pause {
+                    last.after_pause = last.after_pause.or(Some(backlog));
+                }
+                return false;
             }
-            backlog < size
+            true
         }
-        _ => {
-            *lowest = Some((backlog, now));
-            false
-        }
-    }
+        _ => false,
+    };
+    *lowest = Some(Lowest {
+        backlog,
+        at: now,
+        is_pause: is_lower,
+        after_pause: None,
+    });
+    is_lower
 }

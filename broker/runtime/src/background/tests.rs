@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::control::{RATE_MIN, RATE_START};
+use super::control::{RATE_MIN, RATE_START, gains};
 use super::{Background, Kind, Pacer, STEP_BYTES};
 use crate::clock;
 
@@ -145,6 +145,28 @@ async fn link_pauses_only_while_its_backlog_falls() {
     background.pin_lowest();
     let mut pacer = background.pacer(Kind::Link);
     let paused = [100, 90, 95, 91, 89].map(|lag| !pacer.after_gaining(STEP_BYTES, lag).is_zero());
+    assert_eq!(paused, [false, true, false, false, true]);
+}
+
+#[test]
+fn link_that_is_barely_faster_than_its_source_catches_up() {
+    // A second without a pause lowers the backlog by 2, and a pause raises it by 50.
+    let (mut lowest, mut backlog) = (None, 1_000);
+    for second in 0..1_000 {
+        if gains(&mut lowest, backlog, Duration::from_secs(second)) {
+            backlog += 50;
+        } else {
+            backlog -= 2;
+        }
+    }
+    assert!(backlog < 1_000, "{backlog}");
+}
+
+#[test]
+fn link_pauses_again_for_a_later_and_larger_backlog() {
+    let mut lowest = None;
+    let paused = [(0, 9), (1, 5), (2, 7), (20, 900), (21, 800)]
+        .map(|(second, lag)| gains(&mut lowest, lag, Duration::from_secs(second)));
     assert_eq!(paused, [false, true, false, false, true]);
 }
 

@@ -6,7 +6,7 @@
 use std::fs::{self, File};
 use std::io;
 use std::os::unix::fs::MetadataExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 use std::sync::mpsc::{self, SyncSender};
 use std::time::{Duration, Instant};
@@ -19,13 +19,13 @@ const WAITING_MAX: usize = 32;
 /// With less free space, files are freed at once.
 const FREE_BYTES_MIN: u64 = 1 << 30;
 
-/// Starts with the first large file. If it cannot start, its inbox is closed.
-static THREAD: LazyLock<SyncSender<File>> = LazyLock::new(|| {
-    let (sender, files) = mpsc::sync_channel::<File>(WAITING_MAX);
+/// Takes each file with its former directory. Starts with the first large file. If it cannot start, its inbox is closed.
+static THREAD: LazyLock<SyncSender<(File, PathBuf)>> = LazyLock::new(|| {
+    let (sender, files) = mpsc::sync_channel::<(File, PathBuf)>(WAITING_MAX);
     let thread = std::thread::Builder::new().name("disk-freer".to_owned());
     let started = thread.spawn(move || {
-        for file in files {
-            if let Err(error) = shorten(&file, std::thread::sleep) {
+        for (file, dir) in files {
+            if let Err(error) = shorten(&file, &dir, std::thread::sleep) {
                 tracing::debug!(%error, "the rest of a removed file is freed at once");
             }
         }
@@ -50,10 +50,11 @@ pub fn remove_gradually(path: &Path) -> io::Result<()> {
     let file = is_large.then(|| File::options().write(true).open(path));
     fs::remove_file(path)?;
     if let Some(Ok(file)) = file
+        && let Some(dir) = path.parent()
         && has_room(&file)
     {
         // A file that is not taken is closed here.
-        drop(THREAD.try_send(file));
+        drop(THREAD.try_send((file, dir.to_owned())));
     }
     Ok(())
 }
@@ -64,7 +65,9 @@ fn has_room(file: &File) -> bool {
 }
 
 /// Leaves a file alone that has another name.
-fn shorten(file: &File, mut rest: impl FnMut(Duration)) -> io::Result<()> {
+fn shorten(file: &File, dir: &Path, mut rest: impl FnMut(Duration)) -> io::Result<()> {
+    // Otherwise a power loss could bring the name back with a shorter file, which a start would take for a damaged log.
+    File::open(dir)?.sync_all()?;
     let metadata = file.metadata()?;
     let mut bytes = metadata.len();
     while metadata.nlink() == 0 && bytes > 0 && has_room(file) {
@@ -91,7 +94,7 @@ mod tests {
         let slices_left = || {
             let mut left = Vec::new();
             let note = |_| left.push(file.metadata().unwrap().len() / SLICE_BYTES);
-            shorten(&file, note).unwrap();
+            shorten(&file, dir.path(), note).unwrap();
             left
         };
         fs::remove_file(&path).unwrap();
@@ -99,6 +102,17 @@ mod tests {
         fs::remove_file(&link).unwrap();
         let expected: &[u64] = if has_room(&file) { &[2, 1, 0] } else { &[] };
         assert_eq!(slices_left(), expected);
+    }
+
+    #[test]
+    fn a_file_stays_whole_unless_its_directory_is_synced() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("file");
+        let file = File::create(&path).unwrap();
+        file.set_len(3 * SLICE_BYTES).unwrap();
+        fs::remove_file(&path).unwrap();
+        shorten(&file, &dir.path().join("gone"), |_| {}).unwrap_err();
+        assert_eq!(file.metadata().unwrap().len(), 3 * SLICE_BYTES);
     }
 
     #[test]
