@@ -67,6 +67,8 @@ pub struct Config {
     pub tier_copy_rate: i64,
     /// `remote.log.manager.fetch.max.bytes.per.second`.
     pub tier_fetch_rate: i64,
+    /// `millrace.kafka.sendfile`: followers without TLS may get batches from the page cache.
+    pub sendfile: bool,
 }
 
 /// More than a file of the write-ahead log.
@@ -103,6 +105,7 @@ impl Default for Config {
             disk_free_bytes_min: 0,
             tier_copy_rate: i64::MAX,
             tier_fetch_rate: i64::MAX,
+            sendfile: true,
         }
     }
 }
@@ -167,6 +170,7 @@ impl Config {
                 "remote.log.manager.fetch.max.bytes.per.second",
                 d.tier_fetch_rate,
             ),
+            sendfile: config.is_set_or_absent("millrace.kafka.sendfile"),
         }
     }
 }

@@ -196,6 +196,11 @@ impl Cluster {
         self.brokers[&broker].partitions.roster()
     }
 
+    pub(crate) fn tune(&self, broker: i32, config: &Config) {
+        let tuner = self.brokers[&broker].partitions.tuner();
+        tuner.tune(config).unwrap();
+    }
+
     fn handle(&self, broker: i32, partition: TopicPartition) -> Handle {
         self.brokers[&broker]
             .partitions

@@ -4,7 +4,7 @@ use std::{
     io,
     sync::{
         Arc,
-        atomic::{AtomicI64, Ordering},
+        atomic::{AtomicBool, AtomicI64, Ordering},
     },
 };
 
@@ -17,6 +17,7 @@ pub(super) struct Tuning {
     producers_expire_ms: AtomicI64,
     tier_copy_rate: AtomicI64,
     tier_fetch_rate: AtomicI64,
+    sendfile: AtomicBool,
 }
 
 /// Changes them, and the threads that compact. Cheap to clone.
@@ -35,6 +36,7 @@ impl Tuning {
             producers_expire_ms: AtomicI64::new(config.producers_expire_ms),
             tier_copy_rate: AtomicI64::new(config.tier_copy_rate),
             tier_fetch_rate: AtomicI64::new(config.tier_fetch_rate),
+            sendfile: AtomicBool::new(config.sendfile),
         }
     }
 
@@ -46,6 +48,11 @@ impl Tuning {
     /// `producer.id.expiration.ms`.
     pub(super) fn producers_expire_ms(&self) -> i64 {
         self.producers_expire_ms.load(Ordering::Relaxed)
+    }
+
+    /// `millrace.kafka.sendfile`.
+    pub(super) fn sendfile(&self) -> bool {
+        self.sendfile.load(Ordering::Relaxed)
     }
 
     /// See [`Roster::tier_rates`].
@@ -69,7 +76,7 @@ impl Roster {
 
 impl Tuner {
     /// Takes over what may change: `log.cleaner.{threads,dedupe.buffer.size,backoff.ms}`,
-    /// `producer.id.expiration.ms` and the rates of tiering.
+    /// `producer.id.expiration.ms`, `millrace.kafka.sendfile` and the rates of tiering.
     ///
     /// # Errors
     /// When a thread cannot be started; the others work.
@@ -79,11 +86,13 @@ impl Tuner {
             producers_expire_ms,
             tier_copy_rate,
             tier_fetch_rate,
+            sendfile,
         } = &*self.tuning;
         compact_every_ms.store(config.compact_every_ms, Ordering::Relaxed);
         producers_expire_ms.store(config.producers_expire_ms, Ordering::Relaxed);
         tier_copy_rate.store(config.tier_copy_rate, Ordering::Relaxed);
         tier_fetch_rate.store(config.tier_fetch_rate, Ordering::Relaxed);
+        sendfile.store(config.sendfile, Ordering::Relaxed);
         self.cleaner
             .resize(config.cleaners, config.cleaner_keys_bytes_max)
     }

@@ -183,7 +183,7 @@ descriptions:
   millrace.kafka.group.bytes: Memory for the member metadata and assignments of all groups that this broker coordinates. At the limit, joins get the retriable `COORDINATOR_NOT_AVAILABLE`.
   millrace.kafka.inflight.bytes: Memory for requests, over all connections. At the limit, the broker reads one request at a time. Requests of up to 16 KiB, other than Produce, Fetch and ShareFetch, do not wait.
   millrace.kafka.reply.bytes: Memory for responses that clients have not read yet. At the limit, the broker serves one fetch at a time.
-  millrace.kafka.sendfile: Whether large fetch responses go from the page cache to the socket with `sendfile`. Connections with TLS always copy.
+  millrace.kafka.sendfile: Whether large fetch responses to clients and followers go from the page cache to the socket with `sendfile`. Connections with TLS always copy.
   millrace.group.rebalance.heartbeat.interval.ms: Heartbeat interval just after a group of type `consumer` or `share` has changed. With 0, members always get the usual interval, as in Kafka.
   millrace.transaction.bytes: Memory for transactional ids and their open transactions, in equal shares for the partitions of `__transaction_state`.
   transaction.max.timeout.ms: Longest transaction timeout that a producer may ask for.

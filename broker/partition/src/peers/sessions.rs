@@ -402,6 +402,7 @@ impl Sessions {
         state: &State,
         partitions: BTreeSet<TopicPartition>,
     ) -> Vec<Look> {
+        let sendfile = self.0.roster.backup().tuning.sendfile();
         let looks = partitions.into_iter().filter_map(|partition| {
             let entry = state.entries.get(&partition).filter(|e| !e.sent)?;
             // Looked at again when the role changes.
@@ -412,7 +413,10 @@ impl Sessions {
                 told: entry.told,
                 follower: session.follower,
                 limit: self.limit(&handle, session.follower),
-                files: session.files.clone().filter(|_| !entry.had_files),
+                files: session
+                    .files
+                    .clone()
+                    .filter(|_| sendfile && !entry.had_files),
                 handle,
             })
         });

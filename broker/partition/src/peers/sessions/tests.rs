@@ -89,7 +89,7 @@ fn sizes(found: &[Outgoing]) -> (usize, usize) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_follower_gets_old_batches_as_file_ranges_and_a_copy_if_it_asks_again() {
+async fn a_follower_gets_old_batches_as_file_ranges_unless_it_asks_again_or_sendfile_is_off() {
     let cluster = Cluster::start(1).await;
     let partition = cluster.topic(&[1], &[]).await;
     let handle = cluster
@@ -113,8 +113,17 @@ async fn a_follower_gets_old_batches_as_file_ranges_and_a_copy_if_it_asks_again(
     let throttles = Arc::new(Throttles::new(config.throttle_window_seconds, &background));
     let sessions = Sessions::new(BrokerId(1), &config, cluster.roster(1), throttles);
 
+    // The kernel may have evicted the pages meanwhile.
+    handle.0.reader.read(Offset(0), 2 << 20).expect("batches");
     let (in_files, in_memory) = sizes(&ask(&sessions, &handle, true).await);
     assert!(in_files > 0);
     assert_eq!(in_memory, 0);
     assert_eq!(sizes(&ask(&sessions, &handle, false).await), (0, in_files));
+
+    let switched_off = Config {
+        sendfile: false,
+        ..config
+    };
+    cluster.tune(1, &switched_off);
+    assert_eq!(sizes(&ask(&sessions, &handle, true).await), (0, in_files));
 }
