@@ -124,16 +124,24 @@ impl Volume {
 
     /// Replaces all files by `remains`, durably. The process that used the volume must have ended.
     pub fn restore(&self, remains: Remains) -> io::Result<()> {
-        self.cancel_loss();
-        self.struck.take();
         fs::remove_dir_all(&self.root)?;
         fs::create_dir(&self.root)?;
+        self.restore_in_place(remains)
+    }
+
+    /// As [`Self::restore`]. A file that has lost nothing keeps its inode and its times, so nobody may have it open.
+    pub fn restore_in_place(&self, remains: Remains) -> io::Result<()> {
+        self.cancel_loss();
+        self.struck.take();
+        remove_changed(&self.root, &remains)?;
         let mut record = Record::default();
         for (path, content) in remains.0 {
             match content {
                 None => fs::create_dir_all(path)?,
                 Some(content) => {
-                    fs::write(&path, &content)?;
+                    if !path.exists() {
+                        fs::write(&path, &content)?;
+                    }
                     record.contents.insert(fs::metadata(path)?.ino(), content);
                 }
             }
@@ -194,6 +202,20 @@ impl Volume {
         }
         Ok(())
     }
+}
+
+/// Removes everything below `directory` that `remains` lacks or has with other content.
+fn remove_changed(directory: &Path, remains: &Remains) -> io::Result<()> {
+    for entry in fs::read_dir(directory)?.collect::<io::Result<Vec<_>>>()? {
+        let path = entry.path();
+        match (entry.file_type()?.is_dir(), remains.0.get(&path)) {
+            (true, Some(None)) => remove_changed(&path, remains)?,
+            (true, _) => fs::remove_dir_all(path)?,
+            (false, Some(Some(content))) if fs::read(&path)? == *content => {}
+            (false, _) => fs::remove_file(path)?,
+        }
+    }
+    Ok(())
 }
 
 impl Record {

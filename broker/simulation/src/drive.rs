@@ -8,7 +8,7 @@ use machine::{
     replica::{Ack, Admission, Membership, Rules},
 };
 use model::{BrokerId, Offset, TopicPartition};
-use replica::{Effect, Next, Opening, Proposal, Timing, Verdict};
+use replica::{Effect, Next, Opening, Proposal, Summaries, Timing, Verdict};
 
 use crate::{
     Mutation, compaction,
@@ -33,6 +33,7 @@ impl World {
         node.begin_life(epoch);
         node.place = Place::Serving;
         node.load_watermarks();
+        node.summaries = Summaries::load(&node.root);
         node.sweep_at_ms = node.now_ms(now_us) + SWEEP_EVERY_MS;
         self.assign_changed(n);
         for partition in self.partitions() {
@@ -411,7 +412,7 @@ impl World {
             damaged: false,
             wall_ms: now_ms,
         };
-        let opened = opening.open();
+        let opened = opening.resume(&node.summaries);
         let damaged = node.damaged();
         if !self.survives(n) {
             return false;
@@ -424,6 +425,9 @@ impl World {
                     let watermark = machine.high_watermark();
                     format!("{n} opens {partition}: {start} to {end}, watermark {watermark}")
                 });
+                if local.log().is_resting() {
+                    self.count_resumed(n);
+                }
                 self.nodes[n].openings += 1;
                 let hosted = Hosted {
                     local,
@@ -588,11 +592,11 @@ impl World {
     /// A node's logs are closed in order, and the mark is left.
     pub(crate) fn close(&mut self, n: NodeId) {
         let mut clean = true;
-        for (_, hosted) in std::mem::take(&mut self.nodes[n].hosted) {
-            if let Some(producers) = hosted.local.prepare_close() {
+        for (_, mut hosted) in std::mem::take(&mut self.nodes[n].hosted) {
+            if let Some(producers) = hosted.local.prepare_suspend() {
                 producers.put(false);
             }
-            clean &= hosted.local.close().is_ok();
+            clean &= hosted.local.suspend(&self.nodes[n].summaries).is_ok();
             if !self.survives(n) {
                 return;
             }
@@ -605,6 +609,7 @@ impl World {
         } else {
             Shutdown::Unclean
         };
+        self.store_summaries(n);
     }
 
     pub(crate) fn leader_node(&self, n: NodeId, partition: TopicPartition) -> Option<NodeId> {

@@ -167,7 +167,7 @@ impl World {
         }
     }
 
-    fn cut_power_now(&mut self, n: NodeId) {
+    pub(crate) fn cut_power_now(&mut self, n: NodeId) {
         self.count("power");
         self.note(|| format!("{n} loses power"));
         let remains = self.nodes[n].volume.remains(&mut self.plan.dice.fork());

@@ -35,6 +35,7 @@ mod plan;
 mod quorum;
 mod reassignment;
 mod session;
+mod summaries;
 mod tiering;
 mod transactions;
 mod world;

@@ -13,7 +13,7 @@ use machine::metadata::restarted::LastLife;
 use machine::metadata::tier::Tier;
 use machine::replica::{Refusal, Token};
 use model::{BrokerId, Epoch, Offset, TopicPartition};
-use replica::{Local, Watermarks};
+use replica::{Local, Summaries, Watermarks};
 use uuid::Uuid;
 
 use crate::{
@@ -45,6 +45,9 @@ pub(crate) struct Node {
     pub volume: Rc<Volume>,
     /// How the process before left its logs.
     pub left: Shutdown,
+    /// Since its last clean stop.
+    pub has_lost_power: bool,
+    pub summaries: Summaries,
     pub skew_ms: i64,
     pub paused_until_us: u64,
     /// What came while it was paused.
@@ -108,6 +111,8 @@ impl Node {
             place: Place::Down,
             life: 0,
             incarnation: Uuid::from_u128(id as u128 + 1),
+            summaries: Summaries::load(&root),
+            has_lost_power: false,
             root,
             disk: Arc::default(),
             volume,

@@ -450,8 +450,9 @@ impl World {
         let node = &mut self.nodes[n];
         node.stop();
         node.left = commitlog::Shutdown::Unclean;
-        node.volume.restore(remains).unwrap();
+        node.volume.restore_in_place(remains).unwrap();
         node.lose_page_cache();
+        node.has_lost_power = true;
         node.disk.fill(false);
         self.hang_up(n);
         let after = self.plan.dice.between(50_000, 3_000_000);

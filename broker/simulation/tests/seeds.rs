@@ -98,6 +98,9 @@ fn no_seed_breaks_a_promise() {
         "trim",
         "tiered records not copied",
         "empty disk elected",
+        "resumed",
+        "resumed after a crash",
+        "resumed after a power loss",
     ] {
         assert!(
             count < SEEDS || faults.contains_key(event),

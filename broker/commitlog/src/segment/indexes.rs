@@ -317,14 +317,16 @@ impl Indexes {
             },
             &mut whole,
         )?;
+        let failed = |error: io::Error| Error::io("rebuild index of", segment.path())(error);
         noted
             .and_then(|()| indexes.push_newest(segment.base))
-            .and_then(|()| match indexes.write() {
-                // A full disk must still serve reads. The entries stay in memory.
-                Err(error) if error.kind() == io::ErrorKind::StorageFull => Ok(()),
-                written => written,
-            })
-            .map_err(Error::io("rebuild index of", segment.path()))?;
+            .map_err(failed)?;
+        // A full disk or a spent quota must still serve reads. The entries stay in memory.
+        if let Err(error) = indexes.write().map_err(failed)
+            && !error.is_out_of_space()
+        {
+            return Err(error);
+        }
         indexes.settled = !whole;
         indexes.seal();
         Ok((indexes, whole))

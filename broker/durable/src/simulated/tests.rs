@@ -62,3 +62,23 @@ fn a_planned_loss_comes_before_its_sync_takes_effect() {
     volume.restore(volume.take_struck().unwrap()).unwrap();
     assert_eq!(fs::read_to_string(file).unwrap(), "second");
 }
+
+#[test]
+fn a_restore_in_place_leaves_a_file_alone_that_has_lost_nothing() {
+    let root = tempfile::tempdir().unwrap();
+    let volume = Volume::mount(root.path(), false).unwrap();
+    let path = |name: &str| root.path().join(name);
+    write_synced(&path("whole"), "synced");
+    write_synced(&path("grown"), "synced");
+    sync_directory(root.path()).unwrap();
+    fs::write(path("grown"), "synced, and more").unwrap();
+    fs::create_dir(path("unnamed")).unwrap();
+    let whole = File::open(path("whole")).unwrap();
+
+    let remains = volume.remains(&mut worst()).unwrap();
+    volume.restore_in_place(remains).unwrap();
+
+    assert_eq!(whole.metadata().unwrap().nlink(), 1);
+    assert_eq!(fs::read_to_string(path("grown")).unwrap(), "synced");
+    assert!(!path("unnamed").exists());
+}
