@@ -71,7 +71,8 @@ fn shorten(file: &File, dir: &Path, mut rest: impl FnMut(Duration)) -> io::Resul
     let metadata = file.metadata()?;
     let mut bytes = metadata.len();
     while metadata.nlink() == 0 && bytes > 0 && has_room(file) {
-        bytes = bytes.saturating_sub(SLICE_BYTES);
+        // A cut inside a page or a large folio would zero its rest, and a socket may still refer to that after `sendfile`.
+        bytes = (bytes - 1) / SLICE_BYTES * SLICE_BYTES;
         let began = Instant::now();
         file.set_len(bytes)?;
         rest(began.elapsed().min(REST_MAX));
@@ -89,7 +90,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let (path, link) = (dir.path().join("file"), dir.path().join("link"));
         let file = File::create(&path).unwrap();
-        file.set_len(3 * SLICE_BYTES).unwrap();
+        file.set_len(3 * SLICE_BYTES - 1).unwrap();
         fs::hard_link(&path, &link).unwrap();
         let slices_left = || {
             let mut left = Vec::new();
