@@ -5,6 +5,7 @@
 //!
 //! The budget has no thread and no timer. Reports and steps move it on.
 
+mod baseline;
 mod control;
 mod metrics;
 #[cfg(test)]

@@ -11,6 +11,7 @@ mod watched;
 
 use broker_auth::Listener;
 use broker_partition::{Limit, ReadData};
+use broker_runtime::background::STEP_BYTES;
 use kafka_wire::messages::fetch::{
     EpochEndOffset, FetchableTopicResponse, LeaderIdAndEpoch, NodeEndpoint, PartitionData, Request,
     Response,
@@ -64,8 +65,8 @@ impl Serve for Request {
             .iter()
             .map(|wanted| usize::try_from(wanted.from.partition_max_bytes).unwrap_or_default());
         let by_quota = call.fetch_bytes_max();
-        let (resume_at, step_bytes) = call.client.catch_up.begin(begun.wanted.len());
-        if let Some(at) = resume_at {
+        let step = call.client.catch_up.begin(begun.wanted.len());
+        if let Some(at) = step.and_then(|step| step.begins_at) {
             tokio::select! {
                 () = tokio::time::sleep_until(at) => {}
                 () = front.stop.cancelled() => {}
@@ -74,7 +75,7 @@ impl Serve for Request {
         let min_bytes = usize::try_from(self.min_bytes).unwrap_or_default();
         let terms = Terms {
             min_bytes: min_bytes.min(by_quota),
-            step_bytes: step_bytes.max(min_bytes.saturating_mul(2)),
+            step_bytes: step.map(|_| STEP_BYTES.max(min_bytes.saturating_mul(2))),
             max_bytes: usize::try_from(self.max_bytes)
                 .unwrap_or_default()
                 .min(front.limits.load().fetch_bytes_max)
@@ -103,8 +104,13 @@ impl Serve for Request {
         }
         let (readers, stop) = (front.roster.readers(), &front.stop);
         let (requests, replies) = (&front.requests, &front.replies);
+        let first = step.map_or(0, |step| step.first);
+        watched.rotate_left(first);
         let (mut polled, claim) =
             poll::poll(watched, terms, readers, requests, replies, stop).await;
+        // Nothing is left if the broker has stopped meanwhile.
+        let first = first.min(polled.len());
+        polled.rotate_right(first);
         let behind_bytes = polled.iter().map(Watched::behind_bytes).sum();
         let background = front.metadata.background();
         call.client.catch_up.end(background, behind_bytes);

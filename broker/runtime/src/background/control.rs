@@ -8,6 +8,7 @@
 use std::time::Duration;
 
 use super::Kind;
+use super::baseline::Baseline;
 
 const WINDOW: Duration = Duration::from_millis(100);
 /// Without an answer to live traffic for this long, the broker is idle.
@@ -18,11 +19,6 @@ pub(super) const RATE_MIN: f64 = (4 << 20) as f64;
 pub(super) const RATE_START: f64 = (64 << 20) as f64;
 const CUT: f64 = 0.7;
 const RAISE: f64 = 1.1;
-/// A window is slow above `baseline * TOLERANCE + SLACK`.
-const TOLERANCE: f64 = 1.25;
-const SLACK: Duration = Duration::from_millis(1);
-/// The weight of one window in the baseline.
-const BASELINE_WEIGHT: f64 = 0.1;
 /// The time over which the rates of writes and of background work are averaged.
 const AVERAGE_SECONDS: f64 = 0.5;
 /// The longest pause. Clients and peers wait much longer for an answer.
@@ -63,7 +59,7 @@ pub(super) struct Lowest {
 #[derive(Debug)]
 pub(super) struct Control {
     rate: f64,
-    baseline: Option<Duration>,
+    baseline: Baseline,
     window_start: Duration,
     /// Bytes of background work in the open window.
     taken_bytes: u64,
@@ -98,7 +94,7 @@ impl Default for Control {
     fn default() -> Self {
         Self {
             rate: RATE_START,
-            baseline: None,
+            baseline: Baseline::default(),
             window_start: Duration::ZERO,
             taken_bytes: 0,
             taken_rate: 0.0,
@@ -144,7 +140,7 @@ impl Control {
         let is_background_negligible = used <= RATE_MIN || self.rate <= RATE_MIN;
         let is_slow = live
             .worst
-            .is_some_and(|worst| self.judge(worst, is_background_negligible));
+            .is_some_and(|worst| self.baseline.judge(worst, is_background_negligible));
         self.rate = if is_slow && (used > RATE_MIN || self.rate < RATE_START) {
             (self.rate.min(used.max(RATE_MIN)) * CUT).max(RATE_MIN)
         } else {
@@ -156,21 +152,6 @@ impl Control {
                 ceiling
             }
         };
-    }
-
-    /// Whether a window with this highest latency is slow. Also learns the baseline.
-    fn judge(&mut self, worst: Duration, is_background_negligible: bool) -> bool {
-        let Some(baseline) = self.baseline else {
-            self.baseline = is_background_negligible.then_some(worst);
-            return !is_background_negligible && worst > SLACK;
-        };
-        if is_background_negligible || worst < baseline / 2 {
-            // One stall must not raise the baseline by much.
-            let sample = worst.min(baseline * 3 + SLACK);
-            self.baseline =
-                Some(baseline.mul_f64(1.0 - BASELINE_WEIGHT) + sample.mul_f64(BASELINE_WEIGHT));
-        }
-        worst > baseline.mul_f64(TOLERANCE) + SLACK
     }
 
     /// Counts a step that ends now, and returns the pause after it. `progress` is that of the step's pacer.

@@ -1,13 +1,12 @@
 //! Paces a connection whose fetches read old records, by the broker's budget of background work.
 
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::time::Duration;
 
-use broker_runtime::background::{Background, Kind, Pacer, STEP_BYTES};
+use broker_runtime::background::{Background, Kind, Pacer};
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-/// The least that a paced fetch reads of each partition. A smaller read would go through the page cache.
-const PARTITION_BYTES_MIN: usize = 384 << 10;
 /// Fetches stay small until this many in a row had no pause. So a consumer that small fetches limit gets large ones again.
 const SMALL_FETCHES: u8 = 8;
 
@@ -21,18 +20,28 @@ struct Behind {
     /// The next fetch waits until then.
     resume_at: Option<Instant>,
     small_fetches_left: u8,
+    steps: u64,
+}
+
+/// A paced fetch. It reads about one step of the budget from the disk, usually of one partition.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Step {
+    pub(super) begins_at: Option<Instant>,
+    /// The index of the partition that is read first. It is random, because the order of a client's partitions may rotate too.
+    pub(super) first: usize,
 }
 
 impl CatchUp {
-    /// The end of the pause before this fetch, and the most that it reads of each of its `partitions`.
-    pub(super) fn begin(&self, partitions: usize) -> (Option<Instant>, usize) {
-        match self.0.lock().as_mut() {
-            Some(behind) if behind.small_fetches_left > 0 => (
-                behind.resume_at.take(),
-                (STEP_BYTES / partitions.max(1)).max(PARTITION_BYTES_MIN),
-            ),
-            _ => (None, usize::MAX),
-        }
+    /// `None` unless this fetch of so many `partitions` is paced.
+    pub(super) fn begin(&self, partitions: usize) -> Option<Step> {
+        let mut state = self.0.lock();
+        let behind = state.as_mut().filter(|of| of.small_fetches_left > 0)?;
+        behind.steps += 1;
+        let scattered = BuildHasherDefault::<DefaultHasher>::new().hash_one(behind.steps);
+        Some(Step {
+            begins_at: behind.resume_at.take(),
+            first: scattered as usize % partitions.max(1),
+        })
     }
 
     /// Counts the bytes of the partitions that this fetch has not read to their ends.
@@ -46,6 +55,7 @@ impl CatchUp {
             pacer: background.pacer(Kind::CatchUp),
             resume_at: None,
             small_fetches_left: 0,
+            steps: 0,
         });
         match behind.pacer.after(behind_bytes) {
             Duration::ZERO => {
@@ -60,14 +70,19 @@ impl CatchUp {
 }
 
 #[cfg(test)]
+#[allow(clippy::unwrap_used)]
 mod tests {
+    use std::collections::BTreeSet;
+
+    use broker_runtime::background::STEP_BYTES;
+
     use super::*;
 
     #[test]
     fn consumer_of_an_idle_broker_gets_whole_fetches_without_a_pause() {
         let (catch_up, background) = (CatchUp::default(), Background::default());
         catch_up.end(&background, 50 << 20);
-        assert_eq!(catch_up.begin(12), (None, usize::MAX));
+        assert!(catch_up.begin(12).is_none());
         assert_eq!(background.usage(Kind::CatchUp).bytes, 50 << 20);
     }
 
@@ -76,11 +91,11 @@ mod tests {
         let (catch_up, background) = (CatchUp::default(), Background::default());
         background.pin_lowest();
         catch_up.end(&background, 12 << 20);
-        let (resume_at, bytes_max) = catch_up.begin(12);
-        assert!(resume_at.is_some());
-        assert_eq!(bytes_max, PARTITION_BYTES_MIN);
+        assert!(catch_up.begin(12).unwrap().begins_at.is_some());
+        let firsts = (0..200).map(|_| catch_up.begin(12).unwrap().first);
+        assert_eq!(firsts.collect::<BTreeSet<_>>(), (0..12).collect());
         catch_up.end(&background, 0);
-        assert_eq!(catch_up.begin(12), (None, usize::MAX));
+        assert!(catch_up.begin(12).is_none());
     }
 
     #[test]
@@ -90,9 +105,9 @@ mod tests {
         catch_up.end(&background, STEP_BYTES);
         background.enable(false);
         for _ in 0..SMALL_FETCHES {
-            assert_eq!(catch_up.begin(1).1, STEP_BYTES);
+            assert!(catch_up.begin(1).is_some());
             catch_up.end(&background, STEP_BYTES);
         }
-        assert_eq!(catch_up.begin(1), (None, usize::MAX));
+        assert!(catch_up.begin(1).is_none());
     }
 }

@@ -68,15 +68,25 @@ impl Reading {
 
     /// Reads the partitions of `range` in order; the first that `source` does not have ends it.
     fn read(&mut self, range: Range<usize>, terms: &Terms, source: Source) -> Result<(), usize> {
+        let mut behind_bytes = 0;
         for n in range {
             let Some(partition) = self.watched.get_mut(n) else {
                 break;
             };
             let without = self.total - partition.bytes();
             let room = terms.max_bytes.saturating_sub(without);
-            if !partition.read(terms, room, without == 0, source) {
+            if terms
+                .step_bytes
+                .is_some_and(|step| behind_bytes >= step / 2)
+            {
+                // The step is made. Partitions that are up to date are still served.
+                if !partition.read(terms, room, false, Source::Memory) {
+                    partition.read(terms, 0, false, source);
+                }
+            } else if !partition.read(terms, room, without == 0, source) {
                 return Err(n);
             }
+            behind_bytes += partition.behind_bytes();
             self.total = without + partition.bytes();
         }
         Ok(())
@@ -84,6 +94,9 @@ impl Reading {
 
     /// In how many parts those of `range` may be read at once: one where they could take each other's room.
     fn parts(&self, range: &Range<usize>, terms: &Terms) -> usize {
+        if terms.step_bytes.is_some() {
+            return 1;
+        }
         let cold = self.watched.get(range.clone()).unwrap_or_default();
         let (wanted, known) = cold
             .iter()

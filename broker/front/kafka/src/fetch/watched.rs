@@ -20,8 +20,8 @@ pub(super) struct Terms {
     pub(super) min_bytes: usize,
     /// Exceeded only by the first batch.
     pub(super) max_bytes: usize,
-    /// The most that is read of one partition, except for its first batch. It is finite while the consumer is paced.
-    pub(super) step_bytes: usize,
+    /// While the consumer is paced: the most that is read of one partition, except for its first batch.
+    pub(super) step_bytes: Option<usize>,
     pub(super) patience: Duration,
     pub(super) limit: Limit,
     /// Batches may stay in the page cache until they are sent.
@@ -169,7 +169,7 @@ impl Watched {
             self.show_status(terms.limit);
             return true;
         }
-        let max_bytes = self.read.max_bytes.min(room).min(terms.step_bytes);
+        let max_bytes = (self.read.max_bytes.min(room)).min(terms.step_bytes.unwrap_or(usize::MAX));
         let asked = Read {
             max_bytes,
             limit: terms.limit,
