@@ -395,7 +395,10 @@ impl Node {
         self.stop.cancel();
         let serving = self.serving.lock().await.take();
         let clean = match serving {
-            Some(serving) => serving.stop().await,
+            Some(serving) => {
+                let snapshot = self.metadata.snapshot_for_start();
+                tokio::join!(Box::pin(serving.stop()), snapshot).0
+            }
             // No log was opened: all is as it was found.
             None => self.data_dir.left() == Shutdown::Clean,
         };

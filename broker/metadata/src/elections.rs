@@ -26,6 +26,8 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 const PARTITIONS_MAX: usize = 1_000;
 /// With more partitions than fit in one question, all are asked for at this interval. In between, one stands for each chunk.
 const FULL_LOOK_INTERVAL: Duration = Duration::from_secs(5);
+/// A chunk's sample moves on by so many places in each round. The number is a prime above [`PARTITIONS_MAX`].
+const SAMPLE_STRIDE: usize = 1_381;
 /// For each so many offline partitions, a pause lasts another [`RETRY_INTERVAL`]: finding them takes time too.
 const PARTITIONS_PER_INTERVAL: usize = 20_000;
 
@@ -52,6 +54,7 @@ pub(super) async fn supervise(metadata: Handle, mesh: Mesh) {
         (metadata.watch(), metadata.controllers(), mesh.alive());
     let mut waiting_since = BTreeMap::new();
     let mut full_look_at = None;
+    let mut position = 0_usize;
     loop {
         let leads = *controller.borrow_and_update() == Some(mesh.this_broker());
         let image = images.borrow_and_update().clone();
@@ -71,8 +74,8 @@ pub(super) async fn supervise(metadata: Handle, mesh: Mesh) {
         };
         let mut sampled = BTreeMap::new();
         if !is_full_look {
-            let samples: Vec<_> = offline.iter().step_by(PARTITIONS_MAX).copied().collect();
-            sampled = ask(&mesh, &image, &samples).await;
+            position = position.wrapping_add(SAMPLE_STRIDE);
+            sampled = ask(&mesh, &image, &samples(&offline, position)).await;
         }
         let mut is_settled = sampled.values().all(|heard| !heard.is_incomplete);
         for some in ready_chunks(&offline, &sampled) {
@@ -97,15 +100,22 @@ pub(super) async fn supervise(metadata: Handle, mesh: Mesh) {
     }
 }
 
-/// Leaves out the chunks whose first partition was sampled and lacks an answer. Asking for all partitions again and again
+/// One partition of each chunk. With a fixed place, one log that cannot be opened would hold up its whole chunk.
+fn samples(offline: &[TopicPartition], position: usize) -> Vec<TopicPartition> {
+    let chunks = offline.chunks(PARTITIONS_MAX);
+    chunks.map(|chunk| chunk[position % chunk.len()]).collect()
+}
+
+/// Leaves out the chunks whose sample lacks an answer. Asking for all partitions again and again
 /// would take the CPU from brokers that are opening their logs.
 fn ready_chunks<'a>(
     offline: &'a [TopicPartition],
     sampled: &BTreeMap<TopicPartition, Heard>,
 ) -> Vec<&'a [TopicPartition]> {
     let is_ready = |chunk: &&[TopicPartition]| {
-        let heard = chunk.first().and_then(|first| sampled.get(first));
-        heard.is_none_or(|heard| !heard.is_incomplete)
+        let ends = chunk.first().zip(chunk.last());
+        let sample = ends.and_then(|(first, last)| sampled.range(*first..=*last).next());
+        sample.is_none_or(|(_, heard)| !heard.is_incomplete)
     };
     offline.chunks(PARTITIONS_MAX).filter(is_ready).collect()
 }
@@ -264,5 +274,9 @@ mod tests {
         assert_eq!(asked(&[]), 2500);
         assert_eq!(asked(&[(0, true), (1000, true), (2000, true)]), 0);
         assert_eq!(asked(&[(0, true), (1000, false)]), 1500);
+        assert_eq!(asked(&[(999, true), (2400, true)]), 1000);
+        let rounds = (0..1000).flat_map(|round| samples(&offline, round * SAMPLE_STRIDE));
+        let distinct: std::collections::BTreeSet<_> = rounds.collect();
+        assert_eq!(distinct.len(), 2500, "every partition becomes a sample");
     }
 }

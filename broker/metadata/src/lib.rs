@@ -55,6 +55,7 @@ mod quorum;
 mod registration;
 mod replica;
 mod shards;
+mod stopping;
 mod submissions;
 mod unclean;
 mod voters;

@@ -137,7 +137,7 @@ impl StateMachine for Replica {
     }
 
     fn restore(&mut self, snapshot: &mut dyn Read) -> io::Result<()> {
-        self.image = serde_json::from_reader(snapshot)?;
+        self.image = serde_json::from_reader(io::BufReader::new(snapshot))?;
         self.image.update_indexes();
         self.publish();
         Ok(())

@@ -55,7 +55,10 @@ pub(super) fn may_elect(command: &Command) -> bool {
     }
     !matches!(
         command,
-        Command::AlterPartition { .. } | Command::CreateTopic { .. } | Command::DeleteTopic { .. }
+        Command::AlterPartition { .. }
+            | Command::Recovery(Request::AlterPartitions { .. })
+            | Command::CreateTopic { .. }
+            | Command::DeleteTopic { .. }
     )
 }
 

@@ -104,7 +104,8 @@ pub(super) struct Context {
 struct Driver {
     context: Arc<Context>,
     mailbox: Mailbox,
-    hosted: HashMap<TopicPartition, Hosted>,
+    /// Boxed, because the table copies its values when it grows and has up to half of its slots empty.
+    hosted: HashMap<TopicPartition, Box<Hosted>>,
     /// Those that should be hosted, but their log cannot be opened.
     offline: HashMap<TopicPartition, Offline>,
     /// When a partition wants to look at the clock, earliest first.
@@ -351,6 +352,10 @@ impl Driver {
         settings: Arc<Settings>,
         now_ms: i64,
     ) {
+        // To the cluster this is a broker that has stopped before it saw the image.
+        if self.mailbox.is_stopping() && self.hosted.contains_key(&partition) {
+            return;
+        }
         if self.still_gives_up(partition, &membership, &settings, now_ms) {
             return;
         }
@@ -371,7 +376,7 @@ impl Driver {
                     self.context.metrics.failed(partition, false);
                     let early = self.context.roster.opened(hosted.handle());
                     hosted.turned_away_early(&early, now_ms);
-                    self.hosted.insert(partition, hosted);
+                    self.hosted.insert(partition, Box::new(hosted));
                 }
                 Err(error) => {
                     self.stays_offline(partition, topic, membership, settings, &error, now_ms);
@@ -402,7 +407,7 @@ impl Driver {
         self.context.roster.closed(partition);
         self.touched.remove(&partition);
         self.maintained.remove(&partition);
-        let mut hosted = self.hosted.remove(&partition)?;
+        let mut hosted = *self.hosted.remove(&partition)?;
         hosted.announce_departure();
         if let Some(at) = hosted.deadline_ms.take() {
             self.deadlines.remove(&(at, partition));

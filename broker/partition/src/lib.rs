@@ -204,11 +204,7 @@ pub fn start(parts: Parts) -> std::io::Result<Partitions> {
             config.fetch_backoff_ms,
             throttles.clone(),
         ),
-        proposals: proposals::Proposals {
-            this,
-            metadata: metadata.clone(),
-            runtime: runtime.clone(),
-        },
+        proposals: proposals::Proposals::new(this, metadata.clone(), runtime.clone()),
         syncers: sync::Syncers::start(config.syncers, file_system.clone())?,
         file_system,
         tuning: tuner.tuning.clone(),
@@ -293,6 +289,7 @@ impl Partitions {
         let mut closed = Vec::with_capacity(self.drivers.len());
         for driver in &self.drivers {
             let (done, stopped) = oneshot::channel();
+            driver.announce_stop();
             driver.send(Job::Stop { done });
             closed.push(stopped);
         }

@@ -1,14 +1,18 @@
 //! Asking the cluster for another in-sync set (KIP-497).
 //! What follows from its answers is decided by [`replica::Proposal`].
 
-use std::time::Duration;
+mod backlog;
+
+use std::{sync::Arc, time::Duration};
 
 use broker_metadata as metadata;
-use machine::metadata::command::Command;
+use machine::metadata::{command::Command, recovery::Request};
 use model::{BrokerId, Epoch, TopicPartition};
+use parking_lot::Mutex;
 use replica::{Next, Proposal, Verdict};
 use tokio::{runtime, time::sleep};
 
+use self::backlog::{Admitted, Backlog};
 use super::driver::{Job, Mailbox};
 
 /// Pause before a proposal whose outcome is unknown is made again.
@@ -19,9 +23,31 @@ pub(super) struct Proposals {
     pub this: BrokerId,
     pub metadata: metadata::Handle,
     pub runtime: runtime::Handle,
+    backlog: Arc<Mutex<Backlog<Pending>>>,
+}
+
+/// A proposal and the driver that made it.
+struct Pending {
+    mailbox: Mailbox,
+    partition: TopicPartition,
+    partition_epoch: i32,
+    proposal: Proposal,
 }
 
 impl Proposals {
+    pub(super) fn new(
+        this: BrokerId,
+        metadata: metadata::Handle,
+        runtime: runtime::Handle,
+    ) -> Self {
+        Self {
+            this,
+            metadata,
+            runtime,
+            backlog: Arc::new(Mutex::new(Backlog::new())),
+        }
+    }
+
     /// Asks for `in_sync`. When it is agreed on, the image says so; when not, the driver is told.
     pub(super) fn submit(
         &self,
@@ -31,29 +57,27 @@ impl Proposals {
         leader_epoch: Epoch,
         partition_epoch: i32,
     ) {
-        let (this, metadata) = (self.this, self.metadata.clone());
-        self.runtime.spawn(async move {
-            let refuse = |why: &str| {
-                tracing::debug!(%partition, why, "in-sync set was refused");
-                mailbox.send(Job::ProposalRefused {
-                    partition,
-                    partition_epoch,
+        let pending = Pending {
+            mailbox,
+            partition,
+            partition_epoch,
+            proposal: Proposal::new(partition, self.this, in_sync, leader_epoch, partition_epoch),
+        };
+        let may_wait = self.metadata.image().alters_together();
+        let admitted = self.backlog.lock().admit(pending, may_wait);
+        let (metadata, backlog) = (self.metadata.clone(), self.backlog.clone());
+        match admitted {
+            Admitted::Alone(pending) => {
+                self.runtime.spawn(async move {
+                    pending.submit_alone(metadata).await;
+                    backlog.lock().ended_alone();
                 });
-            };
-            let mut proposal =
-                Proposal::new(partition, this, in_sync, leader_epoch, partition_epoch);
-            loop {
-                let answer = metadata.submit(proposal.command()).await.ok();
-                match proposal.answered(Verdict::of(answer), &metadata.image()) {
-                    Next::Done => return tracing::info!(%partition, "in-sync set answered"),
-                    Next::Refuse(why) => return refuse(&why),
-                    Next::Again => sleep(AGAIN).await,
-                }
-                if mailbox.is_closed() {
-                    return;
-                }
             }
-        });
+            Admitted::First => {
+                self.runtime.spawn(submit_batches(metadata, backlog));
+            }
+            Admitted::Behind => {}
+        }
     }
 
     /// Asks the cluster to do without this replica. When it does, the image says so; when not, the
@@ -83,5 +107,53 @@ impl Proposals {
                 partition_epoch,
             });
         });
+    }
+}
+
+impl Pending {
+    async fn submit_alone(mut self, metadata: metadata::Handle) {
+        let partition = self.partition;
+        loop {
+            let answer = metadata.submit(self.proposal.command()).await.ok();
+            let verdict = Verdict::of(answer);
+            let next = self.proposal.answered(verdict, &metadata.image());
+            match next {
+                Next::Done => return tracing::info!(%partition, "in-sync set answered"),
+                Next::Refuse(why) => {
+                    tracing::debug!(%partition, why = why.as_str(), "in-sync set was refused");
+                    return self.mailbox.send(Job::ProposalRefused {
+                        partition,
+                        partition_epoch: self.partition_epoch,
+                    });
+                }
+                Next::Again => sleep(AGAIN).await,
+            }
+            if self.mailbox.is_closed() {
+                return;
+            }
+        }
+    }
+}
+
+/// Submits one batch at a time until nothing waits. A proposal that its batch leaves open is repeated alone.
+async fn submit_batches(metadata: metadata::Handle, backlog: Arc<Mutex<Backlog<Pending>>>) {
+    loop {
+        let Some(mut batch) = backlog.lock().next_batch() else {
+            return;
+        };
+        batch.retain(|pending| !pending.mailbox.is_closed());
+        if batch.is_empty() {
+            continue;
+        }
+        let changes = batch.iter().map(|one| one.proposal.change()).collect();
+        let command = Command::Recovery(Request::AlterPartitions { changes });
+        let was_answered = metadata.submit(command).await.is_ok();
+        let (image, proposed) = (metadata.image(), batch.len());
+        batch.retain_mut(|one| one.proposal.is_open_after(was_answered, &image));
+        let partitions = proposed - batch.len();
+        tracing::info!(partitions, "in-sync sets answered");
+        for pending in batch {
+            tokio::spawn(pending.submit_alone(metadata.clone()));
+        }
     }
 }

@@ -50,6 +50,26 @@ impl Group {
         }
     }
 
+    /// As [`Self::begin_snapshot`], and waits for the next snapshot. Does nothing if the last one has every applied entry.
+    pub fn await_snapshot(&self) -> BoxFuture<'_, Result<(), ProposeError>> {
+        Box::pin(async move {
+            let Some(replicated) = &self.replicated else {
+                return Ok(());
+            };
+            let mut metrics = replicated.raft.metrics();
+            let before = metrics.borrow_and_update().snapshot;
+            if !self.footprint().is_snapshot_old {
+                return Ok(());
+            }
+            self.begin_snapshot().await?;
+            while metrics.borrow_and_update().snapshot == before {
+                let changed = metrics.changed().await;
+                changed.map_err(|_closed| ProposeError::Stopped)?;
+            }
+            Ok(())
+        })
+    }
+
     /// Reads the group's machine between two entries. `None` if it is busy, and for a group in memory.
     pub fn inspect<M: StateMachine, T>(&self, read: impl Fn(&M) -> T) -> Option<T> {
         let mut found = None;

@@ -140,6 +140,20 @@ async fn a_group_that_dies_is_seen_and_says_what_to_do() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn awaited_snapshot_has_every_applied_entry() {
+    let dir = tempfile::tempdir().expect("directory");
+    let (groups, group) = led(dir.path(), Config::default()).await;
+    let proposed = group.propose(Bytes::from_static(b"one"));
+    proposed.await.expect("applied");
+    for _ in 0..2 {
+        let taken = timeout(Duration::from_secs(60), group.await_snapshot()).await;
+        taken.expect("in time").expect("the group runs");
+        assert!(!group.footprint().is_snapshot_old);
+    }
+    groups.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_group_that_is_stopped_in_order_halts_nobody() {
     let dir = tempfile::tempdir().expect("directory");
     let (groups, group) = led(dir.path(), Config::default()).await;

@@ -7,6 +7,7 @@
 use machine::metadata::{
     command::{Command, Refusal, Reply},
     image::{Image, Partition},
+    recovery::IsrChange,
 };
 use model::{BrokerId, Epoch, TopicPartition};
 
@@ -74,6 +75,25 @@ impl Proposal {
         }
     }
 
+    /// As [`Self::command`], for a command with many proposals.
+    pub fn change(&self) -> IsrChange {
+        IsrChange {
+            topic: self.partition.topic,
+            partition: self.partition.partition,
+            leader: self.leader,
+            leader_epoch: self.leader_epoch,
+            partition_epoch: self.partition_epoch,
+            isr: self.isr.clone(),
+        }
+    }
+
+    /// Whether it must be submitted alone after a command with many proposals, whose answer names no refusals.
+    pub fn is_open_after(&mut self, was_answered: bool, image: &Image) -> bool {
+        self.unsure |= !was_answered;
+        find(image, self.partition)
+            .is_some_and(|agreed| agreed.partition_epoch <= self.partition_epoch)
+    }
+
     /// What follows from the quorum's answer; `image` is the newest here.
     pub fn answered(&mut self, verdict: Verdict, image: &Image) -> Next {
         match verdict {
@@ -118,6 +138,21 @@ fn find(image: &Image, partition: TopicPartition) -> Option<&Partition> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn refusal_after_an_unanswered_batch_is_not_told_to_the_replica() {
+        let partition = TopicPartition {
+            topic: model::TopicId::default(),
+            partition: 0,
+        };
+        let image = Image::genesis();
+        for (was_answered, next) in [(true, Next::Refuse(String::new())), (false, Next::Done)] {
+            let mut proposal = Proposal::new(partition, BrokerId(0), Vec::new(), Epoch(0), 0);
+            assert!(!proposal.is_open_after(was_answered, &image));
+            let refused = Verdict::Refused(String::new());
+            assert_eq!(proposal.answered(refused, &image), next);
+        }
+    }
 
     #[test]
     fn a_proposal_of_unknown_outcome_is_not_taken_for_refused() {

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use model::{BrokerId, ShardId, TopicId};
+use model::{BrokerId, Epoch, ShardId, TopicId};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
@@ -25,6 +25,11 @@ impl Image {
         self.level >= LEVEL
     }
 
+    /// Whether the metadata log takes [`Request::AlterPartitions`].
+    pub fn alters_together(&self) -> bool {
+        self.level >= LEVEL
+    }
+
     /// Whether the metadata log takes [`Request::Fence`].
     pub fn fences_together(&self) -> bool {
         self.level >= LEVEL
@@ -43,6 +48,10 @@ pub enum Request {
     /// A choice for a partition that has changed meanwhile is skipped.
     Elect {
         choices: Vec<Choice>,
+    },
+    /// Each change follows the rules of `Command::AlterPartition`. One that they refuse is skipped.
+    AlterPartitions {
+        changes: Vec<IsrChange>,
     },
     ObserveShards {
         shards: Vec<ShardView>,
@@ -67,6 +76,17 @@ pub struct Choice {
     pub is_clean: bool,
 }
 
+/// A leader's proposal of another ISR.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct IsrChange {
+    pub topic: TopicId,
+    pub partition: i32,
+    pub leader: BrokerId,
+    pub leader_epoch: Epoch,
+    pub partition_epoch: i32,
+    pub isr: Vec<BrokerId>,
+}
+
 /// The state of a shard's Raft group, as the controller has heard it from the members.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ShardView {
@@ -80,6 +100,14 @@ pub(super) fn carry_out(image: &mut Image, request: Request) -> Reply {
     match request {
         Request::Fence { lives } => fence(image, &lives),
         Request::Elect { choices } => choices.into_iter().for_each(|one| elect(image, one)),
+        Request::AlterPartitions { changes } => {
+            for change in changes {
+                let place = (change.topic, change.partition);
+                let leader = (change.leader, change.leader_epoch);
+                let _shown_by_the_image =
+                    partition::alter(image, place, leader, change.partition_epoch, change.isr);
+            }
+        }
         Request::ObserveShards { shards } => shards.iter().for_each(|one| observe(image, one)),
         Request::Resume {
             number,

@@ -10,7 +10,9 @@ impl Driver {
     pub(super) fn close(&mut self) -> bool {
         let context = self.context.clone();
         // In one go, so that the fetchers tell the leaders in a few requests.
-        self.hosted.values_mut().for_each(Hosted::unfollow);
+        for hosted in self.hosted.values_mut() {
+            hosted.unfollow();
+        }
         let hosted = self.hosted.values_mut();
         let prepared = hosted.filter_map(|hosted| match hosted.is_known_damaged() {
             true => hosted.local.prepare_close(),

@@ -170,6 +170,8 @@ struct Queue {
     filled: Condvar,
     /// Pieces of work that the driver has begun.
     steps: AtomicU64,
+    /// See [`Mailbox::announce_stop`].
+    is_stopping: AtomicBool,
 }
 
 #[derive(Debug, Default)]
@@ -198,6 +200,15 @@ impl Mailbox {
         if first {
             self.0.filled.notify_one();
         }
+    }
+
+    /// [`Job::Stop`] follows. The driver learns of it before it has come to that job.
+    pub(crate) fn announce_stop(&self) {
+        self.0.is_stopping.store(true, Ordering::Relaxed);
+    }
+
+    pub(super) fn is_stopping(&self) -> bool {
+        self.0.is_stopping.load(Ordering::Relaxed)
     }
 
     /// All that waits; waits itself until there is something or `until` has come.

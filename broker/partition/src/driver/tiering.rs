@@ -58,7 +58,8 @@ impl Driver {
         let is_concerned = |hosted: &&mut Hosted| {
             hosted.local.tier().is_some() || hosted.settings().topic().remote_storage_enable
         };
-        let Some(hosted) = self.hosted.get_mut(&partition).filter(is_concerned) else {
+        let hosted = self.hosted.get_mut(&partition).map(|hosted| &mut **hosted);
+        let Some(hosted) = hosted.filter(is_concerned) else {
             self.maintained.remove(&partition);
             return;
         };

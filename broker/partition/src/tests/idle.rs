@@ -88,3 +88,24 @@ async fn replica_whose_log_was_removed_claims_no_records() {
         .await;
     assert_eq!(handle.status().log_end, Offset(0));
 }
+
+#[tokio::test]
+async fn returning_broker_joins_the_isr_of_many_partitions() {
+    let mut image = Image::genesis();
+    image.level = machine::metadata::recovery::LEVEL;
+    let cluster = Cluster::start_on(image, 2, Config::default()).await;
+    let topic = TopicId(Uuid::new_v4());
+    let create = Command::CreateTopic {
+        name: "many".to_owned(),
+        id: topic,
+        assignment: Assignment::Manual(vec![vec![BrokerId(1), BrokerId(2)]; 200]),
+        configs: Vec::new(),
+    };
+    cluster.submit(create).await;
+    cluster.fence(2).await;
+    cluster.register(2).await;
+    let mut images = cluster.metadata.watch();
+    let joined = images.wait_for(|image| image.indexes().partitions.lagging_on(BrokerId(2)) == 0);
+    let joined = tokio::time::timeout(Duration::from_secs(30), joined).await;
+    assert!(joined.is_ok());
+}

@@ -49,29 +49,33 @@ impl Partitions {
     }
 
     pub(super) fn follow(&mut self, id: TopicPartition, change: Change<&Arc<Partition>>) {
-        if let Some(before) = change.before {
-            for role in roles(before) {
+        if !roles_of(change.before).eq(roles_of(change.after)) {
+            for role in roles_of(change.before) {
                 self.counts.remove(&role);
             }
-            if before.leader.is_none() {
-                self.leaderless.remove(&id);
-            }
-            if before.moved_for.is_some() {
-                self.moved.remove(&id);
-            }
-        }
-        if let Some(after) = change.after {
-            for role in roles(after) {
+            for role in roles_of(change.after) {
                 self.counts.add(role);
             }
-            if after.leader.is_none() {
-                self.leaderless.insert(id);
-            }
-            if after.moved_for.is_some() {
-                self.moved.insert(id);
-            }
         }
+        follow_set(&mut self.leaderless, id, change.map(|p| p.leader.is_none()));
+        follow_set(&mut self.moved, id, change.map(|p| p.moved_for.is_some()));
     }
+}
+
+fn follow_set(set: &mut OrdSet<TopicPartition>, id: TopicPartition, is_member: Change<bool>) {
+    let (was, is) = (
+        is_member.before == Some(true),
+        is_member.after == Some(true),
+    );
+    if was && !is {
+        set.remove(&id);
+    } else if is && !was {
+        set.insert(id);
+    }
+}
+
+fn roles_of(side: Option<&Arc<Partition>>) -> impl Iterator<Item = (Role, BrokerId)> {
+    side.into_iter().flat_map(|partition| roles(partition))
 }
 
 fn roles(partition: &Partition) -> impl Iterator<Item = (Role, BrokerId)> {

@@ -7,7 +7,7 @@ use super::super::command::{Command, Reply};
 use super::super::feature::Levels;
 use super::super::image::ConfigResource;
 use super::super::longest::{LogEnd, choose};
-use super::super::recovery::{LEVEL, Request};
+use super::super::recovery::{IsrChange, LEVEL, Request};
 use super::super::restarted::{Kept, LastLife};
 use super::{Cluster, brokers, manual};
 
@@ -215,4 +215,42 @@ fn a_forced_recovery_waits_for_the_surviving_replicas_and_takes_effect_once() {
         Some((1, false))
     );
     assert!(!scene.cluster.partition(scene.topic, 0).accepts_loss);
+}
+
+#[test]
+fn isr_changes_in_one_command_have_the_effect_of_one_command_for_each() {
+    let (mut together, mut apart) = (Scene::new(2), Scene::new(2));
+    let topic = together.topic;
+    let leader_epoch = together.cluster.partition(topic, 0).leader_epoch;
+    let change = |leader, partition_epoch, isr: &[i32]| IsrChange {
+        topic,
+        partition: 0,
+        leader: BrokerId(leader),
+        leader_epoch,
+        partition_epoch,
+        isr: brokers(isr),
+    };
+    // Only the third and the last are valid.
+    let changes = vec![
+        change(1, 0, &[1]),
+        change(0, 0, &[0, 7]),
+        change(0, 0, &[0]),
+        change(0, 0, &[0, 1]),
+        change(0, 1, &[0, 2]),
+    ];
+    for change in changes.clone() {
+        apart.cluster.apply(Command::AlterPartition {
+            topic,
+            partition: change.partition,
+            leader: change.leader,
+            leader_epoch,
+            partition_epoch: change.partition_epoch,
+            isr: change.isr,
+        });
+    }
+    let all = Request::AlterPartitions { changes };
+    together.cluster.done(Command::Recovery(all));
+    let agreed = together.cluster.partition(topic, 0);
+    assert_eq!(agreed.isr, brokers(&[0, 2]));
+    assert_eq!(agreed, apart.cluster.partition(topic, 0));
 }
