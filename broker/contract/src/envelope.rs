@@ -67,7 +67,12 @@ impl<'a> Envelope<'a> {
         }
         // A serializer may have framed the whole envelope. No JSON text begins as a frame does.
         let body = Frame::of(None, body).map_or(body, |frame| frame.payload());
-        let members: Members<'_> = serde_json::from_slice(body)
+        // The parser would check each name and each value of bytes for UTF-8 by itself.
+        let parsed = match str::from_utf8(body) {
+            Ok(text) => serde_json::from_str(text),
+            Err(_) => serde_json::from_slice(body),
+        };
+        let members: Members<'_> = parsed
             .map_err(|error| malformed(format!("the body is not a JSON envelope: {error}")))?;
         let data = members
             .get("data")
@@ -201,6 +206,7 @@ impl<'a> Members<'a> {
     fn text(&self, name: &str) -> Result<Cow<'a, str>, Fault> {
         let json = self.get(name).map_or("", RawValue::get);
         let text = match json.bytes().next() {
+            Some(b'"') if !json.contains('\\') => json.trim_matches('"').into(),
             Some(b'"') => serde_json::from_str(json)
                 .map(|Text(text)| text)
                 .map_err(|error| malformed(format!("{name}: {error}")))?,

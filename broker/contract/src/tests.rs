@@ -113,3 +113,22 @@ fn a_key_is_the_start_of_a_sha_256_over_lengths_and_texts() {
         0x16275ef0f5d0eb9dd9e0a53277549fda
     );
 }
+
+#[test]
+fn an_attribute_is_the_same_with_and_without_escapes() {
+    let id = |json: &[u8]| {
+        let body = [&b"{\"id\":"[..], json, &b"}"[..]].concat();
+        let parts = Parts {
+            value: Some(body.as_slice()),
+            ..Parts::default()
+        };
+        let read = envelope::Envelope::read(&parts);
+        read.ok().map(|envelope| envelope.id.into_owned())
+    };
+    assert_eq!(id("\"aé\"".as_bytes()).as_deref(), Some("aé"));
+    assert_eq!(id(br#""a\u00e9""#).as_deref(), Some("aé"));
+    assert_eq!(id(br#""\"""#).as_deref(), Some("\""));
+    assert_eq!(id(b"\"\"").as_deref(), Some(""));
+    assert_eq!(id(b"\"\n\""), None);
+    assert_eq!(id(b"\"\xff\""), None);
+}

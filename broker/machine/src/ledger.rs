@@ -11,6 +11,7 @@ mod failures;
 mod horizon;
 mod inbox;
 mod journal;
+mod notes;
 mod results;
 mod stamp;
 mod terms;
@@ -27,6 +28,7 @@ pub use failures::{Failure, Place, Retry};
 pub use horizon::Horizon;
 pub use inbox::Inbox;
 pub use journal::{Journal, Note, Outcome};
+pub use notes::{NoteRef, Notes, Texts};
 pub use results::KeptResult;
 pub use stamp::{Event, Key, SourceRecord, Stamp, Verdict};
 pub use terms::{Delivery, Terms};
@@ -192,11 +194,23 @@ impl Ledger {
 
     /// The consumer has acknowledged the event.
     pub fn record(&mut self, store: &mut impl Store, event: &Event, now_ms: i64) {
-        self.record_owned(store, event.clone(), now_ms);
+        self.record_with_texts(store, event, event.texts(), now_ms);
     }
 
-    /// As [`Self::record`], without a copy of the event's texts.
-    pub fn record_owned(&mut self, store: &mut impl Store, event: Event, now_ms: i64) {
+    /// As [`Self::record`]. `texts` stand for those of the event.
+    pub fn record_with_texts(
+        &mut self,
+        store: &mut impl Store,
+        event: &Event,
+        texts: Texts<'_>,
+        now_ms: i64,
+    ) {
+        let event = Event {
+            source: String::new(),
+            id: String::new(),
+            place: String::new(),
+            ..*event
+        };
         let mut note = Note::of_owned(Outcome::Recorded, event, now_ms);
         match self.entry(store, &note.event.key) {
             Some(Entry {
@@ -212,7 +226,8 @@ impl Ledger {
             None => {}
             Some(_) => return,
         }
-        self.write_receipt(store, note, 0);
+        self.store_receipt(store, &note, 0);
+        self.journal.add_with_texts(&note, texts);
     }
 
     /// The event has left without an effect, so a later copy is admitted. False if `holder` does not hold the key.
@@ -326,6 +341,11 @@ impl Ledger {
     }
 
     fn write_receipt(&mut self, store: &mut impl Store, note: Note, token: Token) {
+        self.store_receipt(store, &note, token);
+        self.journal.add(note);
+    }
+
+    fn store_receipt(&mut self, store: &mut impl Store, note: &Note, token: Token) {
         let number = self.horizon.add(note.at_ms, &self.terms);
         self.write(
             store,
@@ -336,7 +356,6 @@ impl Ledger {
                 token,
             }),
         );
-        self.journal.add(note);
     }
 
     fn write(&mut self, store: &mut impl Store, event: &Event, state: Option<State>) {

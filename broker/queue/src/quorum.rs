@@ -62,7 +62,7 @@ use self::command::Command;
 use self::deadlines::Deadlines;
 use self::keeper::Outlook;
 use self::ledgers::writer::Writers;
-use self::ledgers::{Ledgers, Stores};
+use self::ledgers::{Ledgers, Recent, Stores};
 use self::letters::Letters;
 use self::retainer::Retainer;
 use self::retention::Retention;
@@ -113,6 +113,7 @@ pub(crate) struct Shard {
     log: Arc<BodyLog>,
     ahead: Ahead,
     stores: Arc<Stores>,
+    recent_store: Recent,
     /// On the leader, one for each ledger.
     ledger_writers: Writers,
     /// What its log did not give back: nothing more may be answered.
@@ -202,6 +203,7 @@ impl Shard {
         Self {
             id,
             stores: Arc::new(Stores::new(&dir, links.ledgers().resources.clone())),
+            recent_store: Recent::default(),
             ledger_writers: Writers::new(),
             log: Arc::new(BodyLog::new(dir)),
             ahead: Ahead::default(),
@@ -451,6 +453,7 @@ impl StateMachine for Shard {
         }
         self.state = state;
         self.deadlines = Deadlines::default();
+        self.recent_store.clear();
         self.stores.close();
         self.ledger_writers.clear();
         self.ahead.clear();

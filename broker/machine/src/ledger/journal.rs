@@ -1,11 +1,8 @@
 //! Outcomes that the journal topic may not have yet. Each one has its offset there from the start.
 
-use std::sync::Arc;
-
-use imbl::Vector;
 use serde::{Deserialize, Serialize};
 
-use super::Event;
+use super::{Event, Notes, Texts};
 
 /// With this backlog the ledger takes no event. Acknowledgements still add notes, up to twice as much.
 const BYTES_MAX: u64 = 32 << 20;
@@ -34,7 +31,7 @@ pub struct Note {
 pub struct Journal {
     /// The offset of the first unwritten note.
     pub start: u64,
-    pub unwritten: Vector<Arc<Note>>,
+    pub unwritten: Notes,
     bytes: u64,
     /// All outcomes so far, in the order of [`Outcome::ALL`].
     pub counts: [u64; 5],
@@ -84,17 +81,15 @@ impl Note {
             ..self
         }
     }
-
-    fn bytes(&self) -> u64 {
-        let texts = [&self.event.source, &self.event.id, &self.event.place]
-            .into_iter()
-            .chain(&self.result);
-        (NOTE_BYTES + texts.map(String::len).sum::<usize>()) as u64
-    }
 }
 
 impl Journal {
     pub fn add(&mut self, note: Note) {
+        self.add_with_texts(&note, note.event.texts());
+    }
+
+    /// `texts` stand for those of the note's event.
+    pub(super) fn add_with_texts(&mut self, note: &Note, texts: Texts<'_>) {
         if let Some(count) = self.counts.get_mut(note.outcome as usize) {
             *count += 1;
         }
@@ -102,8 +97,7 @@ impl Journal {
             self.dropped += 1;
             return;
         }
-        self.bytes += note.bytes();
-        self.unwritten.push_back(Arc::new(note));
+        self.bytes += (NOTE_BYTES + self.unwritten.push(note, texts)) as u64;
     }
 
     /// The offset of the next note.
@@ -114,10 +108,10 @@ impl Journal {
     /// The topic has every note below `end`.
     pub fn written(&mut self, end: u64) {
         while self.start < end
-            && let Some(note) = self.unwritten.pop_front()
+            && let Some(bytes) = self.unwritten.pop_front()
         {
             self.start += 1;
-            self.bytes -= note.bytes();
+            self.bytes -= (NOTE_BYTES + bytes) as u64;
         }
     }
 

@@ -39,7 +39,7 @@ impl Ledger {
             return Some(KeptResult::Journaled(offset));
         };
         let note = self.journal.unwritten.get(usize::try_from(index).ok()?)?;
-        note.result.clone().map(KeptResult::Unwritten)
+        note.result.map(str::to_owned).map(KeptResult::Unwritten)
     }
 }
 

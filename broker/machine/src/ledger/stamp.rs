@@ -2,6 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::Texts;
+
 /// 128 bits of a SHA-256.
 pub type Key = [u8; 16];
 
@@ -49,4 +51,10 @@ pub struct SourceRecord {
     pub key: Option<Vec<u8>>,
     pub headers: Vec<(Vec<u8>, Option<Vec<u8>>)>,
     pub is_null: bool,
+}
+
+impl Event {
+    pub fn texts(&self) -> Texts<'_> {
+        [&self.source, &self.id, &self.place].map(String::as_bytes)
+    }
 }

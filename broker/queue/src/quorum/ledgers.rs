@@ -4,6 +4,7 @@
 mod changes;
 mod receipts;
 mod requests;
+mod stamps;
 mod stores;
 #[cfg(test)]
 mod tests;
@@ -13,11 +14,11 @@ pub(crate) mod writer;
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
-use machine::ledger::{Decision, Delivery, Event, Ledger, Note, Outcome, Stamp, Terms};
+use machine::ledger::{Decision, Delivery, Event, Ledger, Note, Outcome, Stamp, Terms, Texts};
 use machine::queue::{Effect, Reason};
 
 use self::receipts::Access;
-pub(super) use self::stores::{Captured, Stores};
+pub(super) use self::stores::{Captured, Recent, Stores};
 use super::{Shard, State};
 use crate::ledger::{call, stamping};
 use crate::pack::Packed;
@@ -110,6 +111,7 @@ impl Shard {
                 .positions()
                 .for_each(|position| self.release(position));
             self.ledger_writers.remove(&id);
+            self.recent_store.clear();
             self.state.bind_ledgers();
         }
     }
@@ -149,18 +151,22 @@ impl Shard {
         now_ms: i64,
         effects: &mut Vec<Effect>,
     ) -> bool {
-        let (event, decision) = match stamp_for(id, message) {
-            Some(stamp) => {
-                let decision = self.offer(id, queue, &stamp, message, now_ms, effects);
-                (stamp.event, decision)
-            }
+        let encoded = message.stamp();
+        let plain = encoded.as_deref().and_then(stamps::plain);
+        let stamp = plain
+            .map(|(stamp, _)| stamp)
+            .filter(|stamp| stamp.ledger == id)
+            .or_else(|| stamp_for(id, message));
+        let decision = match stamp {
+            Some(stamp) => self.offer(id, queue, &stamp, message, now_ms, effects),
             // Its broker did not know the contract yet. A refusal would lose a publish without a confirm.
-            None => (
-                Event::default(),
-                Decision::Rejected("not-checked".to_owned()),
-            ),
+            None => Decision::Rejected("not-checked".to_owned()),
         };
-        self.decline(id, &event, &decision, message, now_ms);
+        if decision != Decision::Admitted {
+            // Only the journal needs the event's texts.
+            let event = stamp_for(id, message).map(|stamp| stamp.event);
+            self.decline(id, &event.unwrap_or_default(), &decision, message, now_ms);
+        }
         decision != Decision::Full
     }
 
@@ -246,18 +252,13 @@ impl Shard {
     pub(super) fn tell_ledger(&mut self, queue: QueueId, effect: &Effect, now_ms: i64) -> bool {
         match effect {
             Effect::Settled { position, .. } => {
-                if let Some((_, stamp)) = self.stamped(*position) {
-                    // An earlier result version may have admitted the event.
-                    let later = self
-                        .state
-                        .ledger_in_force(queue)
-                        .filter(|id| *id != stamp.ledger);
-                    let later = later.map(|id| (id, stamp.event.clone()));
-                    for (id, event) in std::iter::once((stamp.ledger, stamp.event)).chain(later) {
-                        self.with_ledger(id, |ledger, store| {
-                            ledger.record_owned(store, event, now_ms)
-                        });
-                    }
+                let message = self.body(*position);
+                let encoded = message.as_ref().and_then(Packed::stamp);
+                let encoded = encoded.as_deref().unwrap_or_default();
+                if let Some((stamp, texts)) = stamps::plain(encoded) {
+                    self.record_settled(queue, &stamp, texts, now_ms);
+                } else if let Ok(stamp) = call::decode::<Stamp>(encoded) {
+                    self.record_settled(queue, &stamp, stamp.event.texts(), now_ms);
                 }
             }
             Effect::Died {
@@ -281,6 +282,19 @@ impl Shard {
             _ => {}
         }
         false
+    }
+
+    fn record_settled(&mut self, queue: QueueId, stamp: &Stamp, texts: Texts<'_>, now_ms: i64) {
+        // An earlier result version may have admitted the event.
+        let later = self
+            .state
+            .ledger_in_force(queue)
+            .filter(|id| *id != stamp.ledger);
+        for id in std::iter::once(stamp.ledger).chain(later) {
+            self.with_ledger(id, |ledger, store| {
+                ledger.record_with_texts(store, &stamp.event, texts, now_ms);
+            });
+        }
     }
 
     pub(super) fn free_key(&mut self, position: u64, reason: &str, now_ms: i64) {
@@ -346,7 +360,8 @@ impl Shard {
     ) -> Option<T> {
         let ledger = self.state.ledgers.get_mut(&id)?;
         self.touched.insert(id);
-        Some(work(ledger, &mut self.stores.of(id).access(&mut self.lost)))
+        let receipts = self.recent_store.of(&self.stores, id);
+        Some(work(ledger, &mut receipts.access(&mut self.lost)))
     }
 }
 

@@ -8,6 +8,7 @@ use std::hash::{BuildHasher as _, RandomState};
 use machine::ledger::{Entry, Key};
 
 const SLOTS_MIN: usize = 16;
+const GATHERED: usize = 256;
 
 /// `None` is a removed key.
 pub(super) type Change = (Key, Option<Entry>);
@@ -61,6 +62,23 @@ impl Changes {
 
     pub(super) fn list(&self) -> &[Change] {
         &self.list
+    }
+
+    /// In the order of the keys.
+    pub(super) fn sorted(&self) -> impl Iterator<Item = Change> + '_ {
+        let number = |change: &Change| u128::from_be_bytes(change.0);
+        // The first half of a key nearly always decides, so the sort seldom reads the list.
+        let halves = self.list.iter().map(|change| (number(change) >> 64) as u64);
+        let mut order: Vec<(u64, &Change)> = halves.zip(&self.list).collect();
+        order.sort_unstable_by_key(|(half, _)| *half);
+        for equal in order.chunk_by_mut(|one, other| one.0 == other.0) {
+            equal.sort_unstable_by_key(|(_, change)| number(change));
+        }
+        // A short loop over many entries lets their cache misses overlap.
+        (0..order.len()).step_by(GATHERED).flat_map(move |start| {
+            let some = order[start..].iter().take(GATHERED);
+            some.map(|(_, change)| **change).collect::<Vec<Change>>()
+        })
     }
 
     /// The slot of `key`, or the free slot that it would take.
@@ -117,6 +135,15 @@ mod tests {
     use machine::ledger::State;
 
     use super::*;
+
+    #[test]
+    fn changes_are_sorted_also_where_their_keys_begin_alike() {
+        let key = |at: u128| (((at % 7) << 100) | (at * 31 % 1_000)).to_be_bytes();
+        let changes: Changes = (0..1_000).map(|at| (key(at), None)).collect();
+        let mut expected = changes.list().to_vec();
+        expected.sort_unstable_by_key(|(key, _)| *key);
+        assert_eq!(changes.sorted().collect::<Vec<_>>(), expected);
+    }
 
     #[test]
     fn each_key_is_listed_once_with_its_last_change() {

@@ -40,7 +40,7 @@ pub(super) struct Generation {
 
 /// A failed read is left in `lost`, which stops the member.
 pub(super) struct Access<'a> {
-    receipts: Arc<Receipts>,
+    receipts: &'a Receipts,
     lost: &'a mut Option<io::Error>,
 }
 
@@ -55,7 +55,7 @@ impl Receipts {
         }
     }
 
-    pub(super) fn access(self: Arc<Self>, lost: &mut Option<io::Error>) -> Access<'_> {
+    pub(super) fn access<'a>(&'a self, lost: &'a mut Option<io::Error>) -> Access<'a> {
         Access {
             receipts: self,
             lost,
@@ -102,11 +102,9 @@ impl Receipts {
             .cloned()
             .collect();
         for generation in ended {
-            let mut sorted: Vec<_> = generation.changes.list().iter().collect();
-            sorted.sort_unstable_by_key(|change| u128::from_be_bytes(change.0));
-            if !sorted.is_empty() {
+            if !generation.changes.list().is_empty() {
                 let tree = self.open_tree()?;
-                tree.ingest(generation.number, sorted.into_iter().copied().map(Ok))?;
+                tree.ingest(generation.number, generation.changes.sorted().map(Ok))?;
                 *flushed = generation.number;
                 if let Err(error) = tree.compact(generation.first) {
                     tracing::warn!(dir = %self.dir.display(), %error, "receipts are not compacted; the next snapshot tries again");

@@ -56,6 +56,22 @@ pub(in crate::quorum) struct Captured {
     deleted: Vec<QueueId>,
 }
 
+/// The store that the shard used last, so that an event takes no lock to find it.
+#[derive(Default)]
+pub(in crate::quorum) struct Recent(Option<(QueueId, Arc<Receipts>)>);
+
+impl Recent {
+    pub(super) fn of(&mut self, stores: &Stores, id: QueueId) -> &Receipts {
+        self.0.take_if(|(recent, _)| *recent != id);
+        &self.0.get_or_insert_with(|| (id, stores.of(id))).1
+    }
+
+    /// Call it before a store is closed or deleted.
+    pub(in crate::quorum) fn clear(&mut self) {
+        self.0 = None;
+    }
+}
+
 impl Stores {
     pub(in crate::quorum) fn new(shard_dir: &std::path::Path, resources: Arc<Resources>) -> Self {
         Self {

@@ -139,7 +139,7 @@ impl Writer {
                 Some(index) => journal
                     .unwritten
                     .get(index as usize)
-                    .map(|note| records::push_note(builder, terms, note)),
+                    .map(|note| records::push_note(builder, terms, &note)),
                 // The topic has lost records that it had confirmed.
                 None => {
                     records::push_gap(builder);

@@ -89,7 +89,7 @@ fn the_default_of_100_million_receipts_fits_a_small_broker() {
     let receipts = Arc::new(Receipts::new(dir.path().join("a/b/c/d"), resources));
     let mut ledger = copied_ledger(&receipts);
     let mut lost = None;
-    let mut store = receipts.clone().access(&mut lost);
+    let mut store = receipts.access(&mut lost);
     for number in COPIED..RECEIPTS_MAX {
         let stamp = stamp(number);
         assert_eq!(ledger.decide(&mut store, &stamp), Decision::Admitted);

@@ -1,6 +1,6 @@
 //! The records of a journal and of an inbox.
 
-use machine::ledger::{Note, Stamp, Terms};
+use machine::ledger::{NoteRef, Stamp, Terms};
 use model::batch::Builder;
 use serde::Serialize;
 use serde_json::value::RawValue;
@@ -28,25 +28,19 @@ struct Line<'a> {
     result: Option<&'a RawValue>,
 }
 
-pub(super) fn push_note(builder: &mut Builder, terms: &Terms, note: &Note) {
-    let event = &note.event;
-    let key = [&terms.consumer, &event.source, &event.id]
-        .map(String::as_str)
-        .join(":");
+pub(super) fn push_note(builder: &mut Builder, terms: &Terms, note: &NoteRef<'_>) {
+    let key = [terms.consumer.as_str(), note.source, note.id].join(":");
     let line = Line {
         key: &key,
         outcome: note.outcome.as_str(),
-        reason: note.reason.as_deref(),
-        source: &event.source,
-        id: &event.id,
-        input_schema_version: Some(event.version).filter(|version| *version != 0),
+        reason: note.reason,
+        source: note.source,
+        id: note.id,
+        input_schema_version: Some(note.version).filter(|version| *version != 0),
         result_version: terms.result_version,
-        place: &event.place,
+        place: note.place,
         time_ms: note.at_ms,
-        result: note
-            .result
-            .as_deref()
-            .and_then(|json| serde_json::from_str(json).ok()),
+        result: note.result.and_then(|json| serde_json::from_str(json).ok()),
     };
     let mut value = Vec::with_capacity(LINE_BYTES);
     if serde_json::to_writer(&mut value, &line).is_err() {
