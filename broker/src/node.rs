@@ -396,7 +396,8 @@ impl Node {
         let serving = self.serving.lock().await.take();
         let clean = match serving {
             Some(serving) => {
-                let snapshot = self.metadata.snapshot_for_start();
+                let directory = self.data_dir.path().to_owned();
+                let snapshot = self.metadata.snapshot_for_start(directory);
                 tokio::join!(Box::pin(serving.stop()), snapshot).0
             }
             // No log was opened: all is as it was found.
