@@ -2,7 +2,6 @@
 
 import json
 import pathlib
-import urllib.request
 from typing import Any
 
 import kafka_tools
@@ -18,10 +17,8 @@ PAYLOAD = b"\x28" + (b"\x4a" + b"s" * 37 + b"\x02" + bytes(8)) * 20 + b"\0\x68" 
 
 
 def register(server: Any) -> int:
-    body = json.dumps({"format": "AVRO", "versions": [{"text": json.dumps(ORDER)}]}).encode()
-    url = f"http://127.0.0.1:{9644 + server.offset}/v1/schemas/order"
-    with urllib.request.urlopen(urllib.request.Request(url, body, {"content-type": "application/json"}, method="PUT"), timeout=30) as answer:
-        return int(json.load(answer)["object"]["versions"][0]["id"])
+    answer = server.admin("PUT", "schemas/order", {"format": "AVRO", "versions": [{"text": json.dumps(ORDER)}]})
+    return int(answer["object"]["versions"][0]["id"])
 
 
 def check_refusal(server: Any, topic: str) -> None:
