@@ -1,54 +1,23 @@
 //! Makes uploads yield to live traffic.
 
 use std::sync::Arc;
-use std::time::Duration;
 
-use broker_runtime::background::{Background, Kind, Pacer, STEP_BYTES};
+use broker_runtime::background::{Background, Kind, Steps};
 use parking_lot::Mutex;
-
-/// Joins small chunks into steps, because a timer would lengthen each of their short pauses.
-struct Steps {
-    pacer: Pacer,
-    bytes: usize,
-}
 
 /// The pauses of one upload. It makes none while `is_urgent`.
 pub(crate) fn pauses(
     background: &Background,
     is_urgent: impl Fn() -> bool + Send + Sync + 'static,
 ) -> archive::Pauses {
-    let steps = Mutex::new(Steps {
-        pacer: background.pacer(Kind::Upload),
-        bytes: 0,
-    });
+    let steps = Mutex::new(Steps::new(background.pacer(Kind::Upload)));
     Arc::new(move |bytes: usize| steps.lock().after(bytes, is_urgent()))
-}
-
-impl Steps {
-    fn after(&mut self, bytes: usize, is_urgent: bool) -> Duration {
-        self.bytes += bytes;
-        // A full chunk is a little smaller than a step.
-        if self.bytes < STEP_BYTES / 2 {
-            return Duration::ZERO;
-        }
-        let step = std::mem::take(&mut self.bytes);
-        if is_urgent {
-            self.pacer.count(step);
-            return Duration::ZERO;
-        }
-        self.pacer.after(step)
-    }
-}
-
-impl Drop for Steps {
-    fn drop(&mut self) {
-        self.pacer.count(self.bytes);
-    }
 }
 
 #[cfg(test)]
 mod tests {
     use archive::{Chunk, Store};
+    use broker_runtime::background::STEP_BYTES;
     use model::archive::LogKey;
     use uuid::Uuid;
 

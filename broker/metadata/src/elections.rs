@@ -25,7 +25,7 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 /// In one question and in one command.
 const PARTITIONS_MAX: usize = 1_000;
 /// With more partitions than fit in one question, all are asked for at this interval. In between, one stands for each chunk.
-const FULL_LOOK_INTERVAL: Duration = Duration::from_secs(5);
+const ASK_ALL_INTERVAL: Duration = Duration::from_secs(5);
 /// A chunk's sample moves on by so many places in each round. The number is a prime above [`PARTITIONS_MAX`].
 const SAMPLE_STRIDE: usize = 1_381;
 /// For each so many offline partitions, a pause lasts another [`RETRY_INTERVAL`]: finding them takes time too.
@@ -53,7 +53,7 @@ pub(super) async fn supervise(metadata: Handle, mesh: Mesh) {
     let (mut images, mut controller, mut alive) =
         (metadata.watch(), metadata.controllers(), mesh.alive());
     let mut waiting_since = BTreeMap::new();
-    let mut full_look_at = None;
+    let mut ask_all_at = None;
     let mut position = 0_usize;
     loop {
         let leads = *controller.borrow_and_update() == Some(mesh.this_broker());
@@ -66,14 +66,14 @@ pub(super) async fn supervise(metadata: Handle, mesh: Mesh) {
             offline.extend(leaderless.filter(|place| longest::awaits_choice(&image, *place)));
         }
         waiting_since.retain(|place, _| offline.binary_search(place).is_ok());
-        let is_full_look = if offline.len() > PARTITIONS_MAX {
+        let asks_all = if offline.len() > PARTITIONS_MAX {
             let now = Instant::now();
-            *full_look_at.get_or_insert_with(|| now + FULL_LOOK_INTERVAL) <= now
+            *ask_all_at.get_or_insert_with(|| now + ASK_ALL_INTERVAL) <= now
         } else {
             true
         };
         let mut sampled = BTreeMap::new();
-        if !is_full_look {
+        if !asks_all {
             position = position.wrapping_add(SAMPLE_STRIDE);
             sampled = ask(&mesh, &image, &samples(&offline, position)).await;
         }
@@ -81,8 +81,8 @@ pub(super) async fn supervise(metadata: Handle, mesh: Mesh) {
         for some in ready_chunks(&offline, &sampled) {
             is_settled &= elect(&metadata, &mesh, &image, some, &mut waiting_since).await;
         }
-        if is_full_look {
-            full_look_at = None;
+        if asks_all {
+            ask_all_at = None;
         }
         if !offline.is_empty() {
             let intervals = u32::try_from(1 + offline.len() / PARTITIONS_PER_INTERVAL);

@@ -10,7 +10,7 @@ use std::{
     },
 };
 
-use broker_runtime::background::{Background, Kind};
+use broker_runtime::background::{Background, Kind, Steps};
 use bytes::Bytes;
 use commitlog::{Codec, Means};
 use model::{TopicPartition, batch::Batch};
@@ -21,7 +21,6 @@ use super::{
     driver::{Job, Mailbox},
     inflate,
     space::Space,
-    steps::Steps,
     threads,
 };
 

@@ -42,7 +42,6 @@ mod roster;
 mod scrubber;
 mod settings;
 mod space;
-mod steps;
 mod strays;
 mod sync;
 #[cfg(test)]

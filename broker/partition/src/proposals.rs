@@ -63,7 +63,7 @@ impl Proposals {
             partition_epoch,
             proposal: Proposal::new(partition, self.this, in_sync, leader_epoch, partition_epoch),
         };
-        let may_wait = self.metadata.image().alters_together();
+        let may_wait = self.metadata.image().has_batched_isr_changes();
         let admitted = self.backlog.lock().admit(pending, may_wait);
         let (metadata, backlog) = (self.metadata.clone(), self.backlog.clone());
         match admitted {

@@ -11,7 +11,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use broker_runtime::background::Pacer;
+use broker_runtime::background::{Pacer, Steps};
 use commitlog::Scrub;
 use model::TopicPartition;
 use parking_lot::{Condvar, Mutex};
@@ -19,7 +19,6 @@ use parking_lot::{Condvar, Mutex};
 use super::{
     driver::{Job, Mailbox},
     metrics::Metrics,
-    steps::Steps,
     threads,
 };
 

@@ -10,7 +10,7 @@ use futures::future::BoxFuture;
 use tokio::io::AsyncWriteExt;
 use tokio::time::{Instant, timeout};
 
-/// How long one frame waits for all its regions to load. Signs of life and other replies wait behind it.
+/// How long one frame waits for all its regions to load. Heartbeats and other replies wait behind it.
 const LOAD_WAIT_MAX: Duration = Duration::from_millis(100);
 
 /// A piece of a reply's payload.

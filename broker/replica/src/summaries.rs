@@ -33,7 +33,7 @@ const PRODUCERS_MAX: usize = 16;
 /// A start without the summaries reads at most this much of a log for its producers.
 const UNCOUNTED_BYTES_MAX: u64 = 64 << 10;
 
-/// Those of one data directory. Shared by its replicas.
+/// The summaries of one data directory. Shared by its replicas.
 #[derive(Debug)]
 pub struct Summaries {
     path: PathBuf,
@@ -125,7 +125,7 @@ impl Local {
     pub fn prepare_suspend(&mut self) -> Option<Prepared> {
         self.uncounted_bytes += self.log.unsynced_bytes();
         let is_unchanged = self.uncounted_bytes == 0 && self.log.is_resting();
-        // A log that has deleted nothing names its producers itself.
+        // If the log has deleted nothing, a start can count all producers from its batches.
         let is_cheap_to_count = self.is_plain()
             && self.log.start_offset() == Offset(0)
             && self.uncounted_bytes <= UNCOUNTED_BYTES_MAX;

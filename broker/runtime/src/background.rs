@@ -3,11 +3,12 @@
 //! Live traffic reports its latency and its bytes. [`control`] turns those reports into one rate. Each piece of
 //! background work has a [`Pacer`], which tells it how long to pause after a step.
 //!
-//! The budget has no thread and no timer. Reports and steps move it on.
+//! The budget has no thread and no timer. A report or a step closes the window that is due.
 
 mod baseline;
 mod control;
 mod metrics;
+mod steps;
 #[cfg(test)]
 mod tests;
 
@@ -20,6 +21,7 @@ use tokio::time::Instant;
 
 use crate::clock;
 use control::{Control, Live, Lowest, Progress};
+pub use steps::Steps;
 
 /// The size of a step while the budget is limited. A larger step delays live traffic for longer at a time.
 pub const STEP_BYTES: usize = 1 << 20;
@@ -120,7 +122,7 @@ impl Default for Shared {
 }
 
 impl Background {
-    /// Takes over `millrace.background.yield`.
+    /// Applies `millrace.background.yield`.
     pub fn enable(&self, enabled: bool) {
         self.0.enabled.store(enabled, Relaxed);
     }

@@ -24,7 +24,7 @@ use crate::{kernel, segment::sending::Version};
 const WATCHES_MAX: usize = 1024;
 
 /// File systems that only this kernel writes to, and that use its page cache: ext2 to ext4, XFS and tmpfs.
-const LOCAL: [u64; 3] = [0xef53, 0x5846_5342, 0x0102_1994];
+const LOCAL_FILE_SYSTEMS: [u64; 3] = [0xef53, 0x5846_5342, 0x0102_1994];
 
 /// `None` until the first period.
 static WATCHES: Mutex<Option<Watches>> = Mutex::new(None);
@@ -132,6 +132,6 @@ fn is_local(file: &File) -> bool {
         // A signed word on some architectures; magic numbers have 32 bits.
         #[allow(clippy::cast_sign_loss, clippy::unnecessary_cast)]
         let magic = found.f_type as u64 & 0xffff_ffff;
-        LOCAL.contains(&magic)
+        LOCAL_FILE_SYSTEMS.contains(&magic)
     })
 }

@@ -26,7 +26,7 @@ impl Image {
     }
 
     /// Whether the metadata log takes [`Request::AlterPartitions`].
-    pub fn alters_together(&self) -> bool {
+    pub fn has_batched_isr_changes(&self) -> bool {
         self.level >= LEVEL
     }
 

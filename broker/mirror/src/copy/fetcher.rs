@@ -204,7 +204,7 @@ impl Fetcher {
         self.session.answered(&response)?;
         let is_observed = response.error_code == 0 && response.throttle_time_ms == 0;
         if self.copy(response, peer.product).await {
-            self.give_way().await;
+            self.pause_for_live_traffic().await;
         } else {
             sleep_until(began + SHORT_WAIT).await;
         }
@@ -212,7 +212,7 @@ impl Fetcher {
     }
 
     /// Pauses after a fetch that has copied a part of a backlog.
-    async fn give_way(&mut self) {
+    async fn pause_for_live_traffic(&mut self) {
         let image = self.shared.parts.metadata.image();
         let is_promoting = self.tracks.values().any(|track| {
             let mirror = image.links.mirror(track.assignment.partition.topic);

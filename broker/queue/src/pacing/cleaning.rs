@@ -11,7 +11,7 @@ use crate::links::Links;
 use crate::pressure::disk::DiskUse;
 
 /// A driver or a shard waits for a step that it has stopped, so a pause is slept in parts of this length.
-const NAP: Duration = Duration::from_millis(2);
+const STOP_CHECK_INTERVAL: Duration = Duration::from_millis(2);
 
 #[derive(Clone)]
 pub(crate) struct CleaningPace {
@@ -42,8 +42,8 @@ impl CleaningPace {
         }
         let mut left = pacer.after(bytes);
         while !left.is_zero() && !stop.load(Ordering::Relaxed) {
-            std::thread::sleep(left.min(NAP));
-            left = left.saturating_sub(NAP);
+            std::thread::sleep(left.min(STOP_CHECK_INTERVAL));
+            left = left.saturating_sub(STOP_CHECK_INTERVAL);
         }
     }
 }

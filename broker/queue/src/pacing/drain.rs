@@ -46,7 +46,7 @@ pub(crate) struct Drain {
 struct Gain {
     backlog: u64,
     taken_messages: u64,
-    /// Messages by which the backlog is below that course. Pauses end until a negative lead is made up.
+    /// Messages by which the backlog has fallen beyond that half. Pauses end until a negative lead is made up.
     lead: i128,
 }
 
@@ -66,7 +66,7 @@ impl Gain {
     fn next(self, backlog: u64, taken_messages: u64) -> Self {
         let taken = i128::from(taken_messages - self.taken_messages);
         let gained = i128::from(self.backlog) - i128::from(backlog) - taken / 2;
-        // A loss without pauses is not their fault, so they need not make up for it.
+        // While the consumer makes no pause, a backlog that grows does not lower the lead.
         let gained = if self.may_pause() {
             gained
         } else {

@@ -51,7 +51,7 @@ pub(super) struct Lowest {
     backlog: u64,
     at: Duration,
     /// Whether the work was allowed to pause at that size.
-    is_pause: bool,
+    could_pause: bool,
     /// The first size after that pause.
     after_pause: Option<u64>,
 }
@@ -209,7 +209,7 @@ pub(super) fn gains(lowest: &mut Option<Lowest>, backlog: u64, now: Duration) ->
     let is_lower = match lowest {
         Some(last) if last.holds(backlog, now) => {
             if backlog >= last.backlog {
-                if last.is_pause {
+                if last.could_pause {
                     last.after_pause = last.after_pause.or(Some(backlog));
                 }
                 return false;
@@ -221,7 +221,7 @@ pub(super) fn gains(lowest: &mut Option<Lowest>, backlog: u64, now: Duration) ->
     *lowest = Some(Lowest {
         backlog,
         at: now,
-        is_pause: is_lower,
+        could_pause: is_lower,
         after_pause: None,
     });
     is_lower

@@ -79,7 +79,7 @@ impl Reading {
                 .step_bytes
                 .is_some_and(|step| behind_bytes >= step / 2)
             {
-                // The step is made. Partitions that are up to date are still served.
+                // This fetch has read its step of old records. Partitions that are up to date are still served.
                 if !partition.read(terms, room, false, Source::Memory) {
                     partition.read(terms, 0, false, source);
                 }

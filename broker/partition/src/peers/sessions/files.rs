@@ -43,7 +43,7 @@ pub(super) struct Files {
 }
 
 /// A file range in an answer.
-struct Lent {
+struct RangeRegion {
     /// `None` only while it is dropped.
     range: Option<FileRange>,
     files: Arc<Files>,
@@ -104,7 +104,7 @@ impl Files {
             fetched.batches.extend(rest);
         }
         let parts = fetched.files.into_iter().map(|range| {
-            Part::File(Box::new(Lent {
+            Part::File(Box::new(RangeRegion {
                 range: Some(range),
                 files: self.clone(),
             }))
@@ -117,10 +117,10 @@ fn size_of_runs(runs: &[Bytes]) -> usize {
     runs.iter().map(Bytes::len).sum()
 }
 
-// === impl Lent ===
+// === impl RangeRegion ===
 
 /// A follower refuses batches that end in zeros, and asks again.
-impl Region for Lent {
+impl Region for RangeRegion {
     fn size_bytes(&self) -> usize {
         self.range.as_ref().map_or(0, FileRange::size_bytes)
     }
@@ -147,7 +147,7 @@ impl Region for Lent {
     }
 }
 
-impl Drop for Lent {
+impl Drop for RangeRegion {
     fn drop(&mut self) {
         if let Some(range) = self.range.take()
             && range.may_close_file()

@@ -8,7 +8,8 @@ use std::hash::{BuildHasher as _, RandomState};
 use machine::ledger::{Entry, Key};
 
 const SLOTS_MIN: usize = 16;
-const GATHERED: usize = 256;
+/// [`Changes::sorted`] copies this many entries at a time.
+const COPIES_AT_ONCE: usize = 256;
 
 /// `None` is a removed key.
 pub(super) type Change = (Key, Option<Entry>);
@@ -75,10 +76,12 @@ impl Changes {
             equal.sort_unstable_by_key(|(_, change)| number(change));
         }
         // A short loop over many entries lets their cache misses overlap.
-        (0..order.len()).step_by(GATHERED).flat_map(move |start| {
-            let some = order[start..].iter().take(GATHERED);
-            some.map(|(_, change)| **change).collect::<Vec<Change>>()
-        })
+        (0..order.len())
+            .step_by(COPIES_AT_ONCE)
+            .flat_map(move |start| {
+                let some = order[start..].iter().take(COPIES_AT_ONCE);
+                some.map(|(_, change)| **change).collect::<Vec<Change>>()
+            })
     }
 
     /// The slot of `key`, or the free slot that it would take.

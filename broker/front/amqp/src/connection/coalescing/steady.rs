@@ -19,7 +19,7 @@ const GATHER: Duration = Duration::from_secs(4);
 const WINDOW_SECONDS: f64 = 0.004;
 
 /// A publisher whose reads bring so many publishes on average needs no hold.
-const BATCH: f64 = 8.0;
+const PUBLISHES_PER_READ_MAX: f64 = 8.0;
 
 /// The holds end when the publisher is `LAG_MAX` behind this share of its measured rate.
 const SHARE_MIN: f64 = 0.95;
@@ -137,7 +137,10 @@ impl Measured {
         let publishes = self.publishes as f64;
         let rate = publishes / now.saturating_duration_since(self.since).as_secs_f64();
         let has_room = self.overlaps && window as f64 >= rate * WINDOW_SECONDS;
-        if has_room && RATES.contains(&rate) && publishes < BATCH * self.reads as f64 {
+        if has_room
+            && RATES.contains(&rate)
+            && publishes < PUBLISHES_PER_READ_MAX * self.reads as f64
+        {
             Phase::Gathering(Gathering {
                 until: now + GATHER,
                 gap: Duration::from_secs_f64(1.0 / (rate * SHARE_MIN)),
