@@ -98,7 +98,8 @@ async fn scrub_pauses_only_beside_live_traffic() {
         "millrace.log.scrub.bytes.per.second=1000000000",
         "log.retention.check.interval.ms=10",
     ];
-    let (_cluster, background) = filled(&settings, &[("segment.bytes", "1048576")]).await;
+    let configs = [("segment.bytes", "1048576"), ("retention.ms", "-1")];
+    let (_cluster, background) = filled(&settings, &configs).await;
     let before = background.usage(Kind::Scrub);
     until(|| background.usage(Kind::Scrub).bytes > before.bytes + (8 << 20)).await;
     assert_eq!(background.usage(Kind::Scrub).paused, before.paused);
