@@ -18,7 +18,8 @@ pub(super) const RATE_MIN: f64 = (4 << 20) as f64;
 /// The rate at which work begins beside live traffic.
 pub(super) const RATE_START: f64 = (64 << 20) as f64;
 const CUT: f64 = 0.7;
-const RAISE: f64 = 1.1;
+/// A faster rise overshoots: the clients see a busy core before the broker does.
+const RAISE: f64 = 1.05;
 /// The time over which the rates of writes and of background work are averaged.
 const AVERAGE_SECONDS: f64 = 0.5;
 /// The longest pause. Clients and peers wait much longer for an answer.

@@ -103,14 +103,14 @@ async fn all_kinds_share_one_rate() {
 async fn harmless_work_reaches_full_speed_beside_live_traffic() {
     let mut model = Model::warm(&[Kind::CatchUp]).await;
     assert_eq!(model.background.limit(), Some(RATE_START as u64));
-    model.run(5, |_| Some(2)).await;
+    model.run(8, |_| Some(2)).await;
     assert_eq!(model.run(1, |_| Some(2)).await, FULL_MIB);
 }
 
 #[tokio::test(start_paused = true)]
 async fn latency_from_another_cause_slows_the_work_only_briefly() {
     let mut model = Model::warm(&[Kind::Upload]).await;
-    model.run(15, |_| Some(50)).await;
+    model.run(20, |_| Some(50)).await;
     assert_eq!(model.run(1, |_| Some(50)).await, FULL_MIB);
 }
 
