@@ -230,6 +230,14 @@ impl Pacer {
         }
     }
 
+    /// Lowers the rate before the first step of work that begins on several brokers at once. An idle broker has no limit.
+    pub fn begin_slowly(&self) {
+        let shared = &self.background.0;
+        let mut state = shared.state.lock();
+        shared.advance(&mut state, shared.elapsed());
+        state.control.begin_slowly();
+    }
+
     /// Whether steps should stay within [`STEP_BYTES`].
     pub fn is_limited(&self) -> bool {
         self.background.limit().is_some()

@@ -17,6 +17,8 @@ const IDLE_AFTER: Duration = Duration::from_secs(1);
 pub(super) const RATE_MIN: f64 = (4 << 20) as f64;
 /// The rate at which work begins beside live traffic.
 pub(super) const RATE_START: f64 = (64 << 20) as f64;
+/// The rate after [`Control::begin_slowly`].
+const RATE_SLOW_START: f64 = 2.0 * RATE_MIN;
 const CUT: f64 = 0.7;
 /// A faster rise overshoots: the clients see a busy core before the broker does.
 const RAISE: f64 = 1.05;
@@ -115,6 +117,13 @@ impl Control {
 
     pub(super) fn limit(&self) -> Option<u64> {
         self.live_at.map(|_| self.rate as u64)
+    }
+
+    /// Lowers a rate that no work has been using.
+    pub(super) fn begin_slowly(&mut self) {
+        if self.taken_rate <= RATE_MIN {
+            self.rate = self.rate.min(RATE_SLOW_START);
+        }
     }
 
     /// Ends the open window. `now` is at or after [`Self::window_end`].

@@ -108,6 +108,18 @@ async fn harmless_work_reaches_full_speed_beside_live_traffic() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn slow_start_lowers_only_an_unused_rate() {
+    let mut model = Model::warm(&[Kind::Rebalance]).await;
+    let pacer = model.background.pacer(Kind::Rebalance);
+    pacer.begin_slowly();
+    let first = model.run(1, |_| Some(2)).await;
+    assert!((4..=16).contains(&first), "{first}");
+    model.run(14, |_| Some(2)).await;
+    pacer.begin_slowly();
+    assert_eq!(model.run(1, |_| Some(2)).await, FULL_MIB);
+}
+
+#[tokio::test(start_paused = true)]
 async fn latency_from_another_cause_slows_the_work_only_briefly() {
     let mut model = Model::warm(&[Kind::Upload]).await;
     model.run(20, |_| Some(50)).await;

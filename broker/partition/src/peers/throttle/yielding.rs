@@ -13,6 +13,8 @@ use tokio::time::Instant;
 
 /// A copy without an answer for this long is forgotten.
 const FORGET_AFTER: Duration = Duration::from_secs(60);
+/// After this time without a copy, the next one begins slowly.
+const BEGINS_AFTER: Duration = Duration::from_secs(2);
 
 /// A partition, and the broker that gets its records.
 pub(crate) type NewReplica = (TopicPartition, BrokerId);
@@ -70,6 +72,10 @@ impl Yielding {
             at: now,
         };
         state.lags.insert(replica, after);
+        if state.resumes_at.is_none_or(|at| now >= at + BEGINS_AFTER) {
+            // Several leaders begin to send to one broker, and each has its own budget.
+            state.pacer.begin_slowly();
+        }
         let pause = state.pacer.after(bytes);
         state.resumes_at = state.resumes_at.max(Some(now + pause));
     }
@@ -120,6 +126,18 @@ mod tests {
             assert_eq!(yielding.is_caught_up(NEW), lag == 0);
             yielding.pause(NEW, now).is_some()
         })
+    }
+
+    #[test]
+    fn a_move_begins_slowly_beside_live_traffic() {
+        let background = Background::default();
+        let mut before = None;
+        while before.is_none() {
+            background.answered(Instant::now());
+            before = background.limit();
+        }
+        waits(&background, [90]);
+        assert!(background.limit() < before);
     }
 
     #[test]
