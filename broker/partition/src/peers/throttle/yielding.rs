@@ -6,7 +6,7 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use broker_runtime::background::Pacer;
-use model::{BrokerId, TopicPartition};
+use model::{BrokerId, Offset, TopicPartition};
 use parking_lot::Mutex;
 use replica::Answer;
 use tokio::time::Instant;
@@ -31,6 +31,8 @@ struct State {
 
 #[derive(Clone, Copy, Debug)]
 struct Lag {
+    /// Where the last answer began.
+    from: Offset,
     /// The fewest committed offsets that the replica has lacked.
     lowest: i64,
     /// The last answer has lowered `lowest`, and the replica still lacked offsets.
@@ -64,8 +66,11 @@ impl Yielding {
         };
         let lag = high_watermark.0.saturating_sub(from.0);
         let mut state = self.0.lock();
-        let before = state.lags.get(&replica).map_or(i64::MAX, |of| of.lowest);
+        // An answer from an earlier offset begins another copy to the same broker.
+        let last = state.lags.get(&replica).filter(|of| of.from <= *from);
+        let before = last.map_or(i64::MAX, |of| of.lowest);
         let after = Lag {
+            from: *from,
             lowest: before.min(lag),
             gains: 0 < lag && lag < before,
             is_caught_up: lag <= 0,
@@ -76,7 +81,12 @@ impl Yielding {
             // Several leaders begin to send to one broker, and each has its own budget.
             state.pacer.begin_slowly();
         }
-        let pause = state.pacer.after(bytes);
+        let pause = if after.gains {
+            state.pacer.after(bytes)
+        } else {
+            state.pacer.count(bytes);
+            Duration::ZERO
+        };
         state.resumes_at = state.resumes_at.max(Some(now + pause));
     }
 
@@ -101,7 +111,7 @@ impl Yielding {
 #[cfg(test)]
 mod tests {
     use broker_runtime::background::{Background, Kind, STEP_BYTES};
-    use model::{Offset, TopicId};
+    use model::TopicId;
 
     use super::*;
 
@@ -126,6 +136,33 @@ mod tests {
             assert_eq!(yielding.is_caught_up(NEW), lag == 0);
             yielding.pause(NEW, now).is_some()
         })
+    }
+
+    #[test]
+    fn a_second_copy_to_the_same_broker_waits_too() {
+        let background = Background::default();
+        background.pin_lowest();
+        let yielding = Yielding::new(background.pacer(Kind::Rebalance));
+        let now = Instant::now();
+        let waits = [0, 50, 100, 0, 50].map(|from| {
+            let answer = Answer::Records {
+                from: Offset(from),
+                high_watermark: Offset(100),
+                log_start: Offset(0),
+                batches: Vec::new(),
+            };
+            yielding.count(NEW, &answer, STEP_BYTES, now);
+            yielding.pause(NEW, now).is_some()
+        });
+        assert_eq!(waits, [true, true, false, true, true]);
+    }
+
+    #[test]
+    fn a_copy_that_does_not_gain_reports_no_pause() {
+        let background = Background::default();
+        background.pin_lowest();
+        waits(&background, [0, 5, 5]);
+        assert_eq!(background.usage(Kind::Rebalance).paused, Duration::ZERO);
     }
 
     #[test]
