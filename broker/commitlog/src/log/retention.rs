@@ -1,6 +1,7 @@
 //! Deleting the oldest segments, whole ones only.
 
 use std::{
+    ops::ControlFlow,
     path::PathBuf,
     sync::{Arc, PoisonError, atomic::Ordering},
 };
@@ -8,7 +9,10 @@ use std::{
 use model::Offset;
 
 use super::Log;
-use crate::{Error, Retention, segment::Segment};
+use crate::{
+    Error, Retention,
+    segment::{Segment, scan},
+};
 
 impl Log {
     /// The limits of the log's config.
@@ -201,15 +205,35 @@ impl Log {
         let Some(retention_ms) = limits.ms else {
             return Ok(false);
         };
+        let is_old = |newest: i64| now_ms.saturating_sub(newest) > retention_ms;
         let newest = match self.resting_newest_ms {
             Some(newest) if Arc::ptr_eq(segment, &self.active) => Some(newest),
-            _ => segment.newest()?.map(|newest| newest.timestamp),
+            _ => match segment.newest()?.map(|newest| newest.timestamp) {
+                Some(indexed) if is_old(indexed) => Some(Self::newest_at_end(segment, indexed)?),
+                indexed => indexed,
+            },
         };
         let newest = match newest {
             Some(newest) if newest >= 0 => newest,
             _ => segment.modified_ms()?,
         };
-        Ok(now_ms.saturating_sub(newest) > retention_ms)
+        Ok(is_old(newest))
+    }
+
+    /// Indexes that were built from a damaged segment end at the damage, so later batches may be newer than `indexed`.
+    /// The file's time stands for the batches that cannot be read.
+    fn newest_at_end(segment: &Arc<Segment>, indexed: i64) -> Result<i64, Error> {
+        let mut newest = indexed;
+        let walked = segment.last_indexed().and_then(|from| {
+            scan::headers(segment, from, |header, _| {
+                newest = newest.max(header.max_timestamp);
+                ControlFlow::Continue(())
+            })
+        });
+        if walked.is_ok_and(|end| end.fault.is_none()) {
+            return Ok(newest);
+        }
+        Ok(newest.max(segment.modified_ms()?))
     }
 
     /// Takes the first `count` segments out of the log; never the active one.

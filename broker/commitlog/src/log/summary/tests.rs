@@ -78,6 +78,24 @@ fn resumed_log_is_rolled_and_deleted_on_time_and_not_opened_before() {
 }
 
 #[test]
+fn damage_in_a_resumed_log_does_not_make_its_newer_records_expire() {
+    let dir = tempfile::tempdir().unwrap();
+    let log = filled(dir.path(), &Config::default(), 3);
+    let summary = log.suspend().unwrap().unwrap();
+    let mut log = Log::resume(dir.path(), &Config::default(), &summary).unwrap();
+    let mut bytes = fs::read(segment(dir.path())).unwrap();
+    let end_of_second = bytes.len() / 3 * 2;
+    bytes[end_of_second - 1] ^= 1;
+    fs::write(segment(dir.path()), bytes).unwrap();
+    log.roll(Offset(3)).unwrap();
+    let limits = Retention {
+        ms: Some(100),
+        bytes: None,
+    };
+    assert_eq!(log.retain(limits, 1101, Offset(3)).unwrap(), None);
+}
+
+#[test]
 fn summary_is_ignored_after_any_change_of_the_log() {
     fn opened(dir: &Path) -> Log {
         Log::open(dir, Config::default()).unwrap().0
