@@ -44,7 +44,7 @@ impl Opening<'_> {
         self.open_with(None)
     }
 
-    /// As [`Self::open`]. Opens no segment if the log has not changed since [`Local::suspend`].
+    /// As [`Self::open`]. Opens no segment if the log is all committed and has not changed since [`Local::suspend`].
     ///
     /// # Errors
     /// As [`Self::open`].
@@ -142,7 +142,9 @@ impl Loaded {
     ) -> Result<Self, Error> {
         let resumed = summary.and_then(|summary| {
             let log = Log::resume(directory, &config, &summary.log)?;
-            Some((log, summary.counted()))
+            // Only this replica may have the batches above the watermark. It must not win an election with them unchecked.
+            let committed = watermarks.of(partition).unwrap_or(log.start_offset());
+            (log.end_offset() <= committed).then(|| (log, summary.counted()))
         });
         let (log, counted) = match resumed {
             Some(resumed) => resumed,

@@ -1,7 +1,7 @@
 //! The summaries of a broker's replicas, in one file that a stop writes and the next start reads.
 //!
 //! Each summary is valid for as long as its log's files are unchanged, which [`commitlog::Log::resume`] checks. So the
-//! file needs no sync and is never removed. Without it, every log is opened from its own files.
+//! file needs no sync and stays after a start. Without it, every log is opened from its own files.
 //!
 //! ```text
 //! u8 format
@@ -39,8 +39,8 @@ pub struct Summaries {
     path: PathBuf,
     /// From the file, by topic id and partition.
     loaded: Mutex<BTreeMap<(u128, i32), Summary>>,
-    /// The entries of the next file.
-    noted: Mutex<Vec<u8>>,
+    /// The entries of the next file. `None` once that is stored.
+    noted: Mutex<Option<Vec<u8>>>,
 }
 
 #[derive(Debug)]
@@ -60,14 +60,19 @@ impl Summaries {
         Self {
             path,
             loaded: Mutex::new(decode(&bytes).unwrap_or_default()),
-            noted: Mutex::default(),
+            noted: Mutex::new(Some(Vec::new())),
         }
     }
 
     /// Writes the summaries of the replicas that were [suspended](Local::suspend). A failure only slows the next start.
+    /// Only the first call has an effect.
     pub fn store(&self) {
-        let noted = std::mem::take(&mut *lock(&self.noted));
+        let Some(noted) = lock(&self.noted).take() else {
+            return;
+        };
         if noted.is_empty() {
+            // The old file may have the summary of a log that is now known to be damaged.
+            let _missing = fs::remove_file(&self.path);
             return;
         }
         let mut bytes = vec![FORMAT];
@@ -92,7 +97,9 @@ impl Summaries {
         else {
             return;
         };
-        let mut noted = lock(&self.noted);
+        let Some(noted) = &mut *lock(&self.noted) else {
+            return;
+        };
         noted.put_u128(partition.topic.0.as_u128());
         noted.put_i32(partition.partition);
         noted.put_u32(log_bytes);

@@ -27,15 +27,22 @@ impl World {
         }
     }
 
-    /// The broker does not sync the summaries, but the kernel may have written them back.
+    /// The broker does not sync the summaries and the watermarks, but the kernel may have written either back.
     fn cut_power_after_stop(&mut self, n: NodeId) {
         let node = &self.nodes[n];
         node.volume.cancel_loss();
-        if self.plan.dice.chance(700)
-            && let Ok(file) = File::open(node.root.join("log-summaries"))
-        {
-            durable::sync_all(&file).unwrap();
-            durable::sync_directory(&node.root).unwrap();
+        let watermarks = node.root.join("watermarks");
+        for (directory, name) in [
+            (&node.root, "log-summaries"),
+            (&watermarks, "high-watermarks"),
+        ] {
+            if self.plan.dice.chance(850)
+                && let Ok(file) = File::open(directory.join(name))
+            {
+                durable::sync_all(&file).unwrap();
+                durable::sync_directory(directory).unwrap();
+                durable::sync_directory(&node.root).unwrap();
+            }
         }
         self.fault_us = self.now_us;
         self.cut_power_now(n);

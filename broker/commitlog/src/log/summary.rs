@@ -87,12 +87,18 @@ impl Log {
         self.resting_newest_ms.is_some()
     }
 
-    /// Precedes every append, which continues the indexes of the active segment.
+    /// Precedes every append, which continues the indexes of the active segment. A segment with a damaged end is closed
+    /// instead: readers and the next start could not reach the batches behind the damage.
     pub(super) fn wake(&mut self) -> Result<(), Error> {
-        if self.is_resting() {
-            self.active.load_indexes()?;
-            self.resting_newest_ms = None;
+        if !self.is_resting() {
+            return Ok(());
         }
+        self.active.load_indexes()?;
+        let end = self.end_offset();
+        if end > self.active.base && self.hole_at(Offset(end.0 - 1))?.is_some() {
+            self.roll(end)?;
+        }
+        self.resting_newest_ms = None;
         Ok(())
     }
 

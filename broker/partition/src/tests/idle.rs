@@ -10,6 +10,16 @@ fn open_files(log: &Path) -> usize {
     files.filter(|file| file.starts_with(&log)).count()
 }
 
+async fn await_closed(log: &Path) {
+    let closed = async {
+        while open_files(log) > 0 {
+            tokio::time::sleep(Duration::from_millis(10)).await;
+        }
+    };
+    let waited = tokio::time::timeout(Duration::from_secs(30), closed).await;
+    waited.expect("no file of the log is open");
+}
+
 fn written(log: &Path) -> BTreeMap<PathBuf, SystemTime> {
     let files = fs::read_dir(log).unwrap().map(Result::unwrap);
     files
@@ -41,13 +51,7 @@ async fn start_opens_no_segment_of_an_idle_partition_and_stop_writes_none_of_its
         cluster.resume(1, left);
         cluster.until(1, partition, leads_with(3)).await;
         // The broker before may hold the segment for a moment longer. An opened one would stay open.
-        let closed = async {
-            while open_files(&log) > 0 {
-                tokio::time::sleep(Duration::from_millis(10)).await;
-            }
-        };
-        let waited = tokio::time::timeout(Duration::from_secs(30), closed).await;
-        waited.expect("no file of the log is open");
+        await_closed(&log).await;
         assert!(cluster.stop(1).await);
         assert_eq!(written(&log), before);
     }
@@ -108,4 +112,26 @@ async fn returning_broker_joins_the_isr_of_many_partitions() {
     let joined = images.wait_for(|image| image.indexes().partitions.lagging_on(BrokerId(2)) == 0);
     let joined = tokio::time::timeout(Duration::from_secs(30), joined).await;
     assert!(joined.is_ok());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn start_checks_the_end_of_a_log_with_uncommitted_batches() {
+    let mut cluster = Cluster::start(2).await;
+    let partition = cluster
+        .topic(&[1, 2], &[("min.insync.replicas", "2")])
+        .await;
+    let leader = cluster.handle(1, partition);
+    put(&leader, "both").await;
+    cluster.disconnect(2);
+    let alone = append(values(&["alone"]), Acks::Leader);
+    leader.append(alone).await.unwrap();
+    drop(leader);
+    assert!(cluster.stop(1).await);
+    let segment = segment_of(cluster.directory(1), partition);
+    let log = segment.parent().unwrap();
+    await_closed(log).await;
+    cluster.resume(1, Shutdown::Clean);
+    let holds_both = |status: &Status| status.log_end == Offset(2);
+    cluster.until(1, partition, holds_both).await;
+    assert_ne!(open_files(log), 0);
 }

@@ -22,3 +22,17 @@ fn summary_is_found_once_and_a_file_that_is_cut_short_or_changed_is_not_taken() 
         assert!(decode(&changed).is_none(), "changed at {at}");
     }
 }
+
+#[test]
+fn stop_without_a_summary_leaves_none_of_the_stop_before() {
+    let directory = tempfile::tempdir().unwrap();
+    let partition = TopicPartition::default();
+    let is_stored = || Summaries::load(directory.path()).take(partition).is_some();
+    let summaries = Summaries::load(directory.path());
+    summaries.note(partition, b"log", b"");
+    summaries.store();
+    summaries.store();
+    assert!(is_stored());
+    Summaries::load(directory.path()).store();
+    assert!(!is_stored());
+}

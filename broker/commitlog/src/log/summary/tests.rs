@@ -49,6 +49,7 @@ fn resumed_log_opens_no_segment_until_it_is_used() {
         let mut log = Log::resume(dir.path(), &config, &summary).unwrap();
         log.append(&[one(count.into(), 99, 5)]).unwrap();
         assert_eq!(records(&log), usize::try_from(count).unwrap() + 1);
+        assert!(segment_bytes == 400 || log.active_base() == Offset(0));
         let newest = log.reader().newest_batch().unwrap().unwrap();
         assert_eq!(newest.header.max_timestamp, 999 + i64::from(count));
     }
@@ -138,5 +139,38 @@ fn log_with_a_short_segment_or_with_files_to_remove_gets_no_summary() {
         let log = filled(dir.path(), &Config::default(), 5);
         change(dir.path());
         assert_eq!(log.suspend().unwrap(), None);
+    }
+}
+
+#[test]
+fn append_behind_the_damaged_end_of_a_resumed_log_is_read_and_survives_a_start() {
+    // A batch's base offset, length, magic and body.
+    for (count, byte) in [3, 300]
+        .into_iter()
+        .flat_map(|n| [7, 11, 16, 65].map(|at| (n, at)))
+    {
+        let dir = tempfile::tempdir().unwrap();
+        let log = filled(dir.path(), &Config::default(), count);
+        let end = log.end_offset();
+        let summary = log.suspend().unwrap().unwrap();
+        let mut log = Log::resume(dir.path(), &Config::default(), &summary).unwrap();
+        let mut bytes = fs::read(segment(dir.path())).unwrap();
+        let last = bytes.len() - one(0, 0, 1000).len();
+        bytes[last + byte] ^= 4;
+        fs::write(segment(dir.path()), bytes).unwrap();
+
+        let batch = one(end.0, 99, 5000);
+        log.append(std::slice::from_ref(&batch)).unwrap();
+        assert_eq!(log.active_base(), end, "{count} batches, byte {byte}");
+        log.close().unwrap();
+        for opened_after in [crate::Shutdown::Clean, crate::Shutdown::Unclean] {
+            let config = Config {
+                opened_after,
+                ..Config::default()
+            };
+            let (log, _) = Log::open(dir.path(), config).unwrap();
+            assert_eq!(log.read(end, 1 << 20).unwrap().concat(), batch);
+            assert!(log.hole_at(Offset(end.0 - 1)).unwrap().is_some());
+        }
     }
 }
