@@ -373,7 +373,7 @@ impl Driver {
                 Ok(mut hosted) => {
                     hosted.set_tier(self.tiers.get(&partition).copied());
                     self.offline.remove(&partition);
-                    self.context.metrics.failed(partition, false);
+                    self.context.roster.set_failed(partition, false);
                     let early = self.context.roster.opened(hosted.handle());
                     hosted.turned_away_early(&early, now_ms);
                     self.hosted.insert(partition, Box::new(hosted));
@@ -394,7 +394,7 @@ impl Driver {
     }
 
     fn remove(&mut self, partition: TopicPartition) {
-        self.context.metrics.failed(partition, false);
+        self.context.roster.set_failed(partition, false);
         self.offline.remove(&partition);
         self.tiers.remove(&partition);
         if let Some(hosted) = self.take_out(partition) {

@@ -2,13 +2,12 @@
 
 mod waiting;
 
-use std::{collections::HashSet, path::PathBuf, sync::Arc};
+use std::{path::PathBuf, sync::Arc};
 
 use broker_metadata as metadata;
 use broker_runtime::telemetry::Telemetry;
 use machine::metadata::image::Image;
 use model::TopicPartition;
-use parking_lot::Mutex;
 use prometheus_client::{
     collector::Collector,
     encoding::{DescriptorEncoder, EncodeLabelSet, EncodeMetric},
@@ -32,7 +31,6 @@ struct Inner {
     scrubbed_bytes: Counter,
     damaged: Counter,
     repaired: Counter,
-    failed: Mutex<HashSet<TopicPartition>>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
@@ -44,7 +42,6 @@ struct TopicLabel {
 struct Counted {
     roster: Roster,
     metadata: metadata::Handle,
-    metrics: Metrics,
 }
 
 /// Sizes of the logs here, by topic and partition.
@@ -95,7 +92,6 @@ impl Metrics {
             registry.register_collector(Box::new(Counted {
                 roster: roster.clone(),
                 metadata: metadata.clone(),
-                metrics: self.clone(),
             }));
         });
         telemetry.register("log", |registry| {
@@ -156,16 +152,6 @@ impl Metrics {
             self.0.isr_expands.inc();
         }
     }
-
-    /// A replica cannot be used, or can again.
-    pub(super) fn failed(&self, partition: TopicPartition, failed: bool) {
-        let mut set = self.0.failed.lock();
-        if failed {
-            set.insert(partition);
-        } else {
-            set.remove(&partition);
-        }
-    }
 }
 
 impl Collector for Counted {
@@ -180,7 +166,11 @@ impl Collector for Counted {
                 under_min += i64::from(status.isr.len() < status.min_isr);
             }
         }
-        let failed = self.metrics.0.failed.lock().len();
+        let failed = self.roster.failed_count();
+        let failed_leaders = self
+            .roster
+            .failed_leaders(&image, self.metadata.this_broker());
+        let offline = image.indexes().partitions.leaderless().len() + failed_leaders.len();
         let gauges = [
             ("led", "Partitions led here", led),
             (
@@ -195,8 +185,8 @@ impl Collector for Counted {
             ),
             (
                 "offline",
-                "Partitions of the cluster without a leader",
-                offline(&image),
+                "Partitions of the cluster without a leader, and those whose leader here has failed",
+                i64::try_from(offline).unwrap_or(i64::MAX),
             ),
             (
                 "failed_replicas",
@@ -220,11 +210,6 @@ fn lacks_a_replica(image: &Image, partition: TopicPartition) -> bool {
         .zip(number)
         .and_then(|(topic, number)| topic.partitions.get(number))
         .is_some_and(|agreed| agreed.is_under_replicated())
-}
-
-fn offline(image: &Image) -> i64 {
-    let count = image.indexes().partitions.leaderless().len();
-    i64::try_from(count).unwrap_or(i64::MAX)
 }
 
 impl Collector for Sizes {

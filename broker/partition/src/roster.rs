@@ -40,6 +40,8 @@ struct Inner {
     replicas: RwLock<HashMap<TopicPartition, Handle>>,
     /// Written under the lock of `replicas`: a log opens before or after a batch came for it.
     early: Early,
+    /// The replicas whose log cannot be used, whether it is open or not.
+    failed: RwLock<BTreeSet<TopicPartition>>,
     changes: watch::Sender<u64>,
     readers: Pool,
     lenders: Pool,
@@ -67,6 +69,7 @@ impl Roster {
         Self(Arc::new(Inner {
             replicas: RwLock::default(),
             early: Early::default(),
+            failed: RwLock::default(),
             changes: watch::channel(0).0,
             readers,
             lenders,
@@ -116,6 +119,31 @@ impl Roster {
     pub fn all(&self) -> Vec<(TopicPartition, Handle)> {
         let replicas = self.0.replicas.read();
         replicas.iter().map(|(k, h)| (*k, h.clone())).collect()
+    }
+
+    /// The partitions that `this` broker leads by `image`, with a log that cannot be used. A failed leader stays while no
+    /// other replica can be elected.
+    pub fn failed_leaders(&self, image: &Image, this: BrokerId) -> Vec<TopicPartition> {
+        let leader = |id: &TopicPartition| {
+            let partitions = &image.topics.get(&id.topic)?.partitions;
+            partitions.get(usize::try_from(id.partition).ok()?)?.leader
+        };
+        let failed = self.0.failed.read();
+        let led = failed.iter().filter(|id| leader(id) == Some(this));
+        led.copied().collect()
+    }
+
+    pub(super) fn failed_count(&self) -> usize {
+        self.0.failed.read().len()
+    }
+
+    pub(super) fn set_failed(&self, partition: TopicPartition, has_failed: bool) {
+        let mut failed = self.0.failed.write();
+        if has_failed {
+            failed.insert(partition);
+        } else {
+            failed.remove(&partition);
+        }
     }
 
     /// Raised whenever a replica was opened, closed, changed its role or takes records again: coordinators

@@ -5,6 +5,7 @@
 mod amqp_rules;
 mod cluster;
 mod disasters;
+mod failed_leader;
 mod growth;
 mod joining;
 mod kafka;

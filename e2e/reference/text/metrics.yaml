@@ -129,7 +129,7 @@ descriptions:
   millrace_partitions_isr_shrinks_total: ISR shrinks of the partitions that this broker leads.
   millrace_partitions_led: Partitions that this broker leads.
   millrace_partitions_misplaced: Partitions that break a zone rule of their topic, or could be spread over more zones. Only the controller reports it.
-  millrace_partitions_offline: Partitions without a leader in the whole cluster. Every broker reports this count, so do not sum it.
+  millrace_partitions_offline: Partitions without a leader in the whole cluster, and those whose leader on this broker cannot use its log. Take the maximum, not the sum.
   millrace_partitions_under_min_isr: Partitions that this broker leads whose ISR is below `min.insync.replicas`.
   millrace_partitions_under_replicated: Partitions that this broker leads whose ISR lacks a replica.
   millrace_queue_acknowledged_messages_total: Messages that were acknowledged since this broker hosts or leads the queue.

@@ -18,9 +18,11 @@ use serde::Deserialize;
 
 use super::Api;
 use super::error::{Body, Failure, Params};
+use super::kafka::failed_leader;
 use super::topic::min_insync;
 
 pub(super) async fn overview(State(api): State<Api>) -> Json<Cluster> {
+    let observed = failed_leader::observed(&api).await;
     let image = api.image();
     let metadata = &api.parts.metadata;
     let mut voters: Vec<i32> = metadata.voters().iter().map(|v| v.0).collect();
@@ -37,7 +39,7 @@ pub(super) async fn overview(State(api): State<Api>) -> Json<Cluster> {
         growing: growth.pending(&image, voters.len()),
         voters,
         brokers: brokers(&image),
-        partitions: partitions(&api.parts.config, &metadata.observed()),
+        partitions: partitions(&api.parts.config, &observed),
     })
 }
 

@@ -16,12 +16,13 @@ use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric};
 use prometheus_client::metrics::MetricType;
 use prometheus_client::metrics::gauge::ConstGauge;
 
+use super::kafka::failed_leader;
 use super::topic::min_insync;
 use super::{Api, Parts};
 
 pub(super) async fn show(State(api): State<Api>) -> Json<Health> {
     let parts = &api.parts;
-    let mut health = health(&parts.config, &parts.metadata.observed());
+    let mut health = health(&parts.config, &*failed_leader::observed(&api).await);
     for broker in parts.queues.full_disks(parts.metadata.this_broker()) {
         health.disks_full.add(|| broker.0);
     }

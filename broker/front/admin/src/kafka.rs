@@ -6,6 +6,7 @@
 mod acl;
 mod config;
 mod connection;
+pub(super) mod failed_leader;
 mod group;
 mod log_dir;
 mod partition;

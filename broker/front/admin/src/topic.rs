@@ -18,9 +18,10 @@ use uuid::Uuid;
 
 use super::Api;
 use super::error::{Body, Failure, Params};
+use super::kafka::failed_leader;
 
 pub(super) async fn list(State(api): State<Api>) -> Json<Vec<Topic>> {
-    let image = api.parts.metadata.observed();
+    let image = failed_leader::observed(&api).await;
     let ids = image.topic_names.values();
     let topics = ids.filter_map(|id| image.topics.get(id));
     Json(
@@ -34,7 +35,7 @@ pub(super) async fn show(
     State(api): State<Api>,
     Path(name): Path<String>,
 ) -> Result<Json<Topic>, Failure> {
-    Ok(Json(get(&api, &name)?))
+    Ok(Json(get(&api, &name).await?))
 }
 
 pub(super) async fn delete(
@@ -98,7 +99,7 @@ pub(super) async fn put(
         }
         Some(topic) => alter(&api, &image, topic, spec).await?,
     };
-    let object = get(&api, &name)?;
+    let object = get(&api, &name).await?;
     Ok(Json(Put { outcome, object }))
 }
 
@@ -222,8 +223,8 @@ fn find<'a>(image: &'a Image, name: &str) -> Option<&'a image::Topic> {
     image.topics.get(id).map(|topic| &**topic)
 }
 
-fn get(api: &Api, name: &str) -> Result<Topic, Failure> {
-    let image = api.parts.metadata.observed();
+async fn get(api: &Api, name: &str) -> Result<Topic, Failure> {
+    let image = failed_leader::observed(api).await;
     let topic = find(&image, name).ok_or_else(|| Failure::not_found("topic", name))?;
     let own = QueueKind::Stream {
         topic: topic.id,

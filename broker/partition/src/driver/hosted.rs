@@ -375,10 +375,10 @@ impl Hosted {
                     self.follow();
                 }
                 Effect::Report => self.report(),
-                Effect::Failed => self.context.metrics.failed(self.partition, true),
+                Effect::Failed => self.context.roster.set_failed(self.partition, true),
                 Effect::Damaged(offset) => self.handle().suspect(offset),
                 Effect::Recovered => {
-                    self.context.metrics.failed(self.partition, false);
+                    self.context.roster.set_failed(self.partition, false);
                     self.context.sessions.role_changed(self.partition);
                     self.context.roster.changed();
                 }

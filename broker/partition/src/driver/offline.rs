@@ -50,7 +50,7 @@ impl Driver {
         now_ms: i64,
     ) {
         self.opened_all = false;
-        self.context.metrics.failed(partition, true);
+        self.context.roster.set_failed(partition, true);
         if !self.offline.contains_key(&partition) {
             tracing::error!(
                 %partition,

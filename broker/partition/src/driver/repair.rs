@@ -138,7 +138,7 @@ impl Driver {
         // What cannot be closed is read through at the next start.
         let _closed = hosted.close();
         self.opened_all = false;
-        self.context.metrics.failed(partition, true);
+        self.context.roster.set_failed(partition, true);
         self.set_offline(
             partition,
             &topic,

@@ -11,7 +11,7 @@ use model::BrokerId;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use super::{config, group, log_dir, share, transaction};
+use super::{config, failed_leader, group, log_dir, share, transaction};
 use crate::Api;
 use crate::error::Failure;
 
@@ -23,6 +23,7 @@ pub(super) enum Question {
     LogDir {
         topic: Option<String>,
     },
+    FailedLeaders,
     Configs,
     EditConfigs(ConfigEdit),
     Transactions {
@@ -65,6 +66,7 @@ async fn answer(api: &Api, question: Question) -> Bytes {
     match question {
         Question::Connections => reply(Ok((api.parts.kafka.connections)())),
         Question::LogDir { topic } => reply(Ok(log_dir::here(api, topic.as_deref()))),
+        Question::FailedLeaders => reply(Ok(failed_leader::here(api))),
         Question::Configs => reply(Ok(config::list_here(api))),
         Question::EditConfigs(edit) => reply(config::edit_here(api, edit).await),
         Question::Transactions { only_open } => reply(transaction::list_here(api, only_open).await),

@@ -29,7 +29,7 @@ pub(crate) async fn set_factor(
         api.submit(Command::Rebalance(Request::SetFactor { topic, factor }))
             .await?;
     }
-    super::get(&api, &name).map(Json)
+    super::get(&api, &name).await.map(Json)
 }
 
 pub(super) fn of(image: &Image, topic: &image::Topic) -> TopicPlacement {
