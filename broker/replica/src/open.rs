@@ -143,7 +143,9 @@ impl Loaded {
         let resumed = summary.and_then(|summary| {
             let log = Log::resume(directory, &config, &summary.log)?;
             // Only this replica may have the batches above the watermark. It must not win an election with them unchecked.
-            let committed = watermarks.of(partition).unwrap_or(log.start_offset());
+            let committed = watermarks
+                .of(partition)
+                .unwrap_or_else(|| log.start_offset());
             (log.end_offset() <= committed).then(|| (log, summary.counted()))
         });
         let (log, counted) = match resumed {
