@@ -19,6 +19,8 @@ MIB = 1 << 20
 # A live load has one window, which ends with the work beside it, or after this time.
 LIVE = ("-duration", "30m", "-every", "30m")
 QUIET_S = 5
+# A virtual machine hands evicted pages back to its host, which can stall the disk. That would set the p99 of a short drain.
+SETTLE_S = 8
 
 Load = Callable[[], contextlib.AbstractContextManager[steady.Steady]]
 
@@ -87,6 +89,7 @@ def beside(load: Load, work: Callable[[], Any], until: str = "e2e") -> tuple[Any
 def drained(server: Any, load: Load, drain: Callable[[], float]) -> Figures:
     _, quiet = beside(load, partial(time.sleep, QUIET_S))
     evict(server.dir)
+    time.sleep(SETTLE_S)
     rate, busy = beside(load, drain)
     return {"msg/s drained": rate, "live p99 ms meanwhile": busy, "live p99 ms before": quiet}
 
