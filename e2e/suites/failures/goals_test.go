@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-var measures = flag.Bool("measure", false, "runs the measurements of docs/benchmarks.md")
+var measures = flag.Bool("measure", false, "runs the measurements of docs/measurements.md")
 
 func newMeasurement(t *testing.T, name string) *scene {
 	if !*measures {
