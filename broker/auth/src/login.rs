@@ -22,6 +22,8 @@ pub struct Login {
     pub proof: Proof,
     /// When its token expires.
     pub ends: Option<Instant>,
+    /// What `{client_id}` stands for in topic permissions. Only MQTT has one.
+    pub client_id: Option<Arc<str>>,
     /// From the claims of its token. [`Self::tags`] has the tags among them too.
     pub(crate) grants: Grants,
     /// The metadata had a user of that name at the login.
@@ -70,6 +72,7 @@ impl Login {
             tags: Vec::new(),
             proof,
             ends: None,
+            client_id: None,
             grants: Grants::default(),
             is_stored: false,
             stored_at: 0,
@@ -131,6 +134,7 @@ impl Login {
             } else {
                 newer.stored_at
             },
+            client_id: self.client_id.take(),
             ..newer
         };
     }

@@ -20,7 +20,13 @@ impl Rights {
         let scopes = login.grants.scopes.iter();
         Self {
             vhost: vhost.into(),
-            stored: access::Rights::new(&login.name, vhost, granted, login.is_trusted()),
+            stored: access::Rights::of_client(
+                &login.name,
+                vhost,
+                login.client_id.as_deref(),
+                granted,
+                login.is_trusted(),
+            ),
             scopes: scopes.filter(|scope| scope.opens(vhost)).cloned().collect(),
         }
     }

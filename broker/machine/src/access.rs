@@ -68,6 +68,17 @@ struct Pattern {
 impl Rights {
     /// Without a permission a `trusted` user may do everything, another one nothing.
     pub fn new(user: &str, vhost: &str, granted: &Granted, trusted: bool) -> Self {
+        Self::of_client(user, vhost, None, granted, trusted)
+    }
+
+    /// As [`Self::new`]. The patterns of topics may have `{client_id}` for the id of an MQTT client.
+    pub fn of_client(
+        user: &str,
+        vhost: &str,
+        client_id: Option<&str>,
+        granted: &Granted,
+        trusted: bool,
+    ) -> Self {
         let plain = |source: &Source| Pattern::new(source, source);
         let names = match &granted.permission {
             Some(permission) => Some(Patterns {
@@ -82,7 +93,11 @@ impl Rights {
                 read: Pattern::default(),
             }),
         };
-        let expand = |source: &Source| Pattern::new(source, &expand(source, user, vhost));
+        let expand = |source: &Source| {
+            let pattern = expand(source, user, vhost);
+            let of_client = client_id.map(|id| pattern.replace("{client_id}", &regex::escape(id)));
+            Pattern::new(source, &of_client.unwrap_or(pattern))
+        };
         let topics = granted.topics.iter();
         let topics = topics.map(|(exchange, permission)| {
             let TopicPermission { write, read } = &**permission;

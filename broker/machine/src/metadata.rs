@@ -54,7 +54,8 @@ pub mod user;
 mod tests;
 
 pub use topic::{
-    NEW_PARTITIONS_MAX, check_name as check_topic_name, is_internal as is_internal_topic,
+    MQTT_RETAINED_TOPIC, MQTT_SESSIONS_TOPIC, NEW_PARTITIONS_MAX, check_name as check_topic_name,
+    is_internal as is_internal_topic,
 };
 
 use command::{Command, Refusal, Reply};

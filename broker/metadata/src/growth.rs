@@ -22,7 +22,7 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 /// Least time between two attempts.
 const PAUSE: Duration = Duration::from_millis(100);
 /// The internal topics, each with the key of its replication factor.
-pub(crate) const INTERNAL_TOPICS: [(&str, &str); 4] = [
+pub(crate) const INTERNAL_TOPICS: [(&str, &str); 6] = [
     ("__consumer_offsets", "offsets.topic.replication.factor"),
     (
         "__transaction_state",
@@ -36,6 +36,14 @@ pub(crate) const INTERNAL_TOPICS: [(&str, &str); 4] = [
         machine::metadata::failure::STATE_TOPIC,
         "share.coordinator.state.topic.replication.factor",
     ),
+    (
+        machine::metadata::MQTT_SESSIONS_TOPIC,
+        "millrace.mqtt.state.topic.replication.factor",
+    ),
+    (
+        machine::metadata::MQTT_RETAINED_TOPIC,
+        "millrace.mqtt.state.topic.replication.factor",
+    ),
 ];
 
 /// How far the cluster replicates its own state.
@@ -44,7 +52,7 @@ pub struct Growth {
     /// `millrace.quorum.size`.
     pub size: usize,
     /// The replication factor of each internal topic.
-    pub topic_factors: [usize; 4],
+    pub topic_factors: [usize; 6],
 }
 
 impl Growth {

@@ -11,6 +11,7 @@ mod listener;
 mod pending;
 mod proxy;
 mod room;
+pub mod socket;
 mod stream;
 #[cfg(any(test, feature = "testing"))]
 pub mod testing;

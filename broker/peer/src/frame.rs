@@ -95,6 +95,7 @@ impl Service {
             34 => Self::Mirror,
             35 => Self::Shovel,
             37 => Self::RabbitLink,
+            38 => Self::MqttSessions,
             _ => return None,
         })
     }

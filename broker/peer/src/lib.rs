@@ -146,6 +146,8 @@ pub enum Service {
     Shovel = 35,
     /// The progress of RabbitMQ links, and the actions on them.
     RabbitLink = 37,
+    /// The sessions of MQTT clients, for the broker that coordinates them.
+    MqttSessions = 38,
 }
 
 /// Why a peer did not answer. The request may have had its effect on `Timeout` and `Unreachable`.

@@ -7,7 +7,7 @@ use bytes::{BufMut, Bytes, BytesMut};
 pub use model::batch::AMQP_ENVELOPE as NAME;
 
 use crate::codec;
-use crate::message::Message;
+use crate::message::{Message, Original};
 
 const VERSION: u8 = 1;
 /// Bytes of properties that a record may claim to have been published with: those of the largest frame.
@@ -30,6 +30,9 @@ pub fn decode(mut bytes: Bytes) -> Option<(Message, Properties)> {
         return None;
     }
     // Any producer of the topic can have written them.
+    message
+        .original
+        .take_if(|of| of.metadata.len() > Original::BYTES_MAX);
     if let Some(deaths) = &mut message.deaths {
         Arc::make_mut(deaths).shorten();
     }
@@ -37,14 +40,16 @@ pub fn decode(mut bytes: Bytes) -> Option<(Message, Properties)> {
     Some((message, properties))
 }
 
-/// A producer's envelope without the parts that the broker vouches for: a `user_id` other than `user`, and the death
-/// history, by which a replay chooses its queue. `None` if it has neither. The result is never longer.
+/// A producer's envelope without the parts that the broker vouches for: a `user_id` other than `user`, the death
+/// history, by which a replay chooses its queue, and the original, which may name a user too. `None` if it has none of them.
+/// The result is never longer.
 pub fn without_foreign_user_and_deaths(envelope: &[u8], user: Option<&str>) -> Option<Bytes> {
     let (mut message, mut properties) = decode(Bytes::copy_from_slice(envelope))?;
     let foreign = properties
         .user_id
         .take_if(|named| Some(named.as_str()) != user);
-    if message.deaths.take().is_none() && foreign.is_none() {
+    let original = message.original.take();
+    if message.deaths.take().is_none() && foreign.is_none() && original.is_none() {
         return None;
     }
     message.properties = properties.to_bytes();

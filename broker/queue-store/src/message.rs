@@ -53,6 +53,25 @@ pub struct Message {
     pub deaths: Option<Arc<Deaths>>,
     /// An encoded `machine::ledger::Stamp`, on the copy for a queue with a ledger.
     pub stamp: Option<Arc<[u8]>>,
+    /// `None` if it was published by AMQP 0-9-1, or if its properties say all.
+    pub original: Option<Original>,
+}
+
+/// The metadata of a message in the protocol of its publisher. Consumers of that protocol get it, and all others get the
+/// properties. Kafka producers can write anything here, so a front reads it as untrusted input.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Original {
+    /// One of the constants of this type.
+    pub protocol: u8,
+    pub metadata: Bytes,
+}
+
+impl Original {
+    pub const MQTT: u8 = 1;
+    pub const AMQP_1_0: u8 = 2;
+
+    /// The limit of [`Self::metadata`].
+    pub const BYTES_MAX: usize = 128 << 10;
 }
 
 /// Death history of one message (RabbitMQ 4 keeps it beside the message, not in its headers: an
@@ -110,6 +129,12 @@ impl Message {
             + self.size()
             + deaths
             + self.stamp.as_ref().map_or(0, |stamp| stamp.len())
+            + self.original_len()
+    }
+
+    /// Bytes of the metadata of its original.
+    pub fn original_len(&self) -> usize {
+        self.original.as_ref().map_or(0, |of| of.metadata.len())
     }
 
     /// As queues get it where it has to wait. Its header says that it has, so that it does not wait again.

@@ -169,6 +169,13 @@ impl Packed {
         Head::read(&mut rest).ok()?.stamp(envelope, rest)
     }
 
+    /// The metadata of [`Message::original`], if that is of `protocol`. Allocates nothing unless the message has died or waited.
+    #[inline]
+    pub fn original(&self, protocol: u8) -> Option<&[u8]> {
+        let (mut rest, _) = self.split();
+        Head::read(&mut rest).ok()?.original(rest, protocol)
+    }
+
     /// As [`Head::is_persistent`], without reading the rest.
     #[inline]
     pub fn is_persistent(&self) -> bool {

@@ -37,7 +37,7 @@ pub(super) fn outbound(
 }
 
 pub(super) fn shovels(
-    front: &Arc<broker_amqp::Front>,
+    front: &Arc<broker_vhost::Front>,
     outbound: &Outbound,
     mesh: &Mesh,
     queue_metrics: &broker_queue::Metrics,

@@ -6,7 +6,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use broker_admin as admin;
-use broker_amqp as amqp;
 use broker_auth::{Listeners, Security};
 use broker_coordinator::{self as coordinator, Coordinators};
 use broker_kafka as kafka;
@@ -19,6 +18,7 @@ use broker_queue::{self as queue, Queues};
 use broker_raft::Groups;
 use broker_rebalancer::Rebalancer;
 use broker_runtime::telemetry::Telemetry;
+use broker_vhost as vhost;
 use commitlog::DataDir;
 use machine::metadata::image::Listener;
 use tokio::sync::watch;
@@ -218,8 +218,8 @@ impl Serving {
         fronts.spawn(changes.follow(metadata.watch(), stop.clone()));
         let amqp = telemetry.register_named(|registry| {
             let (metadata, queues) = (metadata.clone(), queues.clone());
-            let own = amqp::Config::from_broker(&config, stream_defaults);
-            amqp::Front::new(
+            let own = vhost::Config::from_broker(&config, stream_defaults);
+            vhost::Front::new(
                 &config,
                 own,
                 metadata,
@@ -249,7 +249,7 @@ impl Serving {
             dir: data_dir.path().to_owned(),
             stop: stop.clone(),
         });
-        fronts.spawn(gate.before(amqp::serve(
+        fronts.spawn(gate.before(broker_amqp::serve(
             sockets.take(Listener::Amqp, &listeners),
             Arc::clone(&amqp),
             stop.clone(),

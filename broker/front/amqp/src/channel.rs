@@ -5,15 +5,16 @@ use std::sync::Arc;
 
 use amqp_wire::method::basic;
 use broker_queue::{ChannelId, Consumer, Delivery};
+use broker_vhost::publish::Sender;
 use machine::metadata::image::Queue;
 use machine::value::Table;
 use tokio::sync::oneshot;
 
 use super::confirms::Confirms;
 use super::connection::Queued;
-use super::direct_reply::Registration;
 use super::transaction::Transaction;
 use super::unacked::Unacked;
+use broker_vhost::direct_reply::Registration;
 
 #[derive(Debug)]
 pub(super) struct Channel {
@@ -105,6 +106,13 @@ impl Channel {
             held: VecDeque::new(),
             last_address: (empty.clone(), empty),
             queued: Queued::default(),
+        }
+    }
+
+    pub(super) fn sender(&mut self) -> Sender<'_> {
+        Sender {
+            last_address: &mut self.last_address,
+            reply_token: self.replies.as_ref().map(|of| of.registration.token),
         }
     }
 

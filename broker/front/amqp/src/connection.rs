@@ -21,7 +21,6 @@ mod pressure;
 mod replies;
 mod revocation;
 mod slow;
-mod socket;
 mod stale;
 mod topology;
 mod tracked;
@@ -35,19 +34,22 @@ use std::time::Duration;
 use amqp_wire::session::{Closed, Event as WireEvent, Session as Wire};
 use amqp_wire::{Exception, ReplyCode};
 use broker_auth::Origin;
-use broker_net::{PendingLogin, Progress};
+use broker_net::PendingLogin;
+use broker_net::socket::{Read, Socket};
 use broker_queue::{self as queue, ChannelId, Events, Session};
+use broker_vhost::revocation::Revocation;
+use broker_vhost::slow::Pace;
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt as _, StreamExt as _};
 use machine::routing;
 use tokio_util::sync::CancellationToken;
 
-use super::Front;
 use super::channel::Channel;
-use super::direct_reply::{Inbox, Reply};
-use super::metrics::Metrics;
-use super::topology::Client;
-use super::tracking::{Control, Tracked};
+use broker_vhost::Front;
+use broker_vhost::direct_reply::{Inbox, Reply};
+use broker_vhost::metrics::Metrics;
+use broker_vhost::topology::Client;
+use broker_vhost::tracking::{Control, Tracked};
 use clock::Clock;
 use coalescing::Coalescing;
 use events::Pending;
@@ -55,9 +57,6 @@ pub(super) use handshake::Arrival;
 use handshake::Opened;
 pub(super) use operation::Queued;
 use operation::{Operation, Over, Waiting};
-use revocation::AccessState;
-use slow::Contents;
-use socket::{Read, Socket};
 
 /// Output above which a connection stops reading and delivering until it has gone out.
 const OUTPUT_BYTES_MAX: usize = 1 << 20;
@@ -131,15 +130,14 @@ async fn open(
         session.count_requeues_by_default();
     }
     let tracked = tracked::track(&opened, peer, opened.local);
-    let contents = Contents::new(opened.client.front.contents.claim());
     let connection = Connection {
-        access_state: AccessState::new(&opened.client, access_changes),
+        access_state: Revocation::new(&opened.client, access_changes),
+        new_secret: None,
         tally: front.metrics.publishes.tally(&opened.client.vhost),
         wire: opened.wire,
         socket: opened.socket,
         coalescing: Coalescing::new(front.config.coalesces_reads && is_tcp),
-        contents,
-        unread: Progress::default(),
+        pace: Pace::new(front),
         client: Arc::new(opened.client),
         session,
         routes: routing::Cache::default(),
@@ -149,7 +147,7 @@ async fn open(
         replies: None,
         operations: FuturesUnordered::new(),
         declares: 0,
-        waiting_bytes: crate::memory_charge::MemoryCharge::of(&front.waiting_bytes),
+        waiting_bytes: broker_vhost::memory_charge::MemoryCharge::of(&front.waiting_bytes),
         blocked: false,
         leaving: None,
         input_cut: false,
@@ -172,11 +170,11 @@ struct Connection {
     wire: Wire,
     socket: Socket,
     coalescing: Coalescing,
-    contents: Contents,
-    /// How the client takes the output.
-    unread: Progress,
+    pace: Pace,
     client: Arc<Client>,
-    access_state: AccessState,
+    access_state: Revocation,
+    /// The token from `connection.update-secret`, until it is checked.
+    new_secret: Option<bytes::Bytes>,
     session: Session,
     routes: routing::Cache,
     tally: queue::PublishTally,
@@ -192,7 +190,7 @@ struct Connection {
     /// Operations that may make a queue of the connection's own.
     declares: usize,
     /// What waits behind operations, over all channels.
-    waiting_bytes: crate::memory_charge::MemoryCharge,
+    waiting_bytes: broker_vhost::memory_charge::MemoryCharge,
     /// The client knows that it is blocked, or would if it wanted to.
     blocked: bool,
     /// The client has closed the connection.
@@ -262,7 +260,7 @@ impl Connection {
             {
                 return Ok(closed);
             }
-            if self.access_state.has_new_secret() {
+            if self.new_secret.is_some() {
                 Box::pin(self.check_secret()).await;
             }
             self.tell_pressure();
@@ -281,7 +279,7 @@ impl Connection {
                 self.wire.sent(self.clock.now_ms());
                 let sent = before - self.wire.output().len();
                 self.sent_bytes += sent as u64;
-                self.unread.moved(sent, tokio::time::Instant::now());
+                self.pace.wrote(sent);
             }
             self.count_contents()?;
             if self.has_backlog() {
@@ -335,7 +333,7 @@ impl Connection {
                 Woken::Access => self.review_access(),
                 Woken::Capacity => {}
                 Woken::Deadline => {
-                    if let Some(error) = self.too_slow() {
+                    if let Some(error) = self.pace.too_slow(&self.client.front) {
                         return Err(error);
                     }
                     if !self.listens() {
@@ -384,7 +382,7 @@ impl Connection {
     fn listens(&self) -> bool {
         self.hears()
             && !self.awaits_lease
-            && self.contents.has_room()
+            && self.pace.has_room()
             && !self.waits_too_much()
             && self.session.capacity().now_or_never().is_some()
     }
@@ -418,7 +416,7 @@ impl Connection {
         let deliver = self.can_deliver();
         let room = self.wire.output().len() < OUTPUT_BYTES_MAX;
         let capacity = self.session.capacity().now_or_never().is_some();
-        let contents = self.contents.has_room();
+        let contents = self.pace.has_room();
         let left = self.publish_held || self.session_full;
         let read = room && capacity && !left && contents && self.hears() && !self.waits_too_much();
         let read = read && !self.awaits_lease;
@@ -446,9 +444,9 @@ impl Connection {
             Some(control) = self.tracked.controls.recv(), if !ending => Woken::Control(control),
             // What the input was left for may be over already.
             () = self.session.capacity(), if !capacity || left => Woken::Capacity,
-            () = self.contents.admit(), if !contents => Woken::Capacity,
+            () = self.pace.admit(), if !contents => Woken::Capacity,
             _ = lease, if self.awaits_lease => Woken::Capacity,
-            Ok(()) = self.access_state.changes.changed(), if !ending => Woken::Access,
+            () = self.access_state.changed(), if !ending => Woken::Access,
             () = timer => Woken::Deadline,
             () = stop.cancelled(), if !ending => Woken::Stop,
         }

@@ -1,33 +1,25 @@
 //! Consumers of a channel: attach, deliver, settle.
 
-mod arguments;
-
 use std::sync::Arc;
 
+use amqp_wire::content;
 use amqp_wire::method::basic;
 use amqp_wire::session::Session as Wire;
-use amqp_wire::{Properties, Value, content};
-use broker_queue::{
-    ConsumeError, ConsumeRequest, Consumer, Delivery, Head, Outcome, Receipt, Session,
-};
+use broker_queue::{ConsumeRequest, Consumer, Delivery, Outcome, Receipt, Session};
 use broker_queue_store::values;
-use bytes::Bytes;
-use machine::metadata::image::Queue;
+use broker_vhost::consumer;
+use broker_vhost::delivery::changed_properties;
+use broker_vhost::metrics::{Metrics, Sent};
+use broker_vhost::topology::{self, Client};
 use uuid::Uuid;
 
 use super::channel::{Channel, Mode, Tag, Terms};
-use super::metrics::{Metrics, Sent};
-use super::outage::Outage;
-use super::topology::Client;
+use super::reply_code;
 use super::transaction::Transaction;
 use super::unacked::Unacked;
-use super::{reply_code, topology};
 
 /// Deliveries that a channel with a window of its own may hold back, over all its consumers.
 const HELD_MAX: usize = 20_000;
-
-/// What RabbitMQ says it was doing when a quorum queue did not answer.
-pub(super) const CONSUMING: &str = "consuming from";
 
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Error {
@@ -35,10 +27,6 @@ pub(super) enum Error {
     TagInUse(String),
     #[error("number of consumers has reached the limit of {0} of a connection")]
     TooManyConsumers(usize),
-    #[error("queue '{name}' in vhost '{vhost}' in exclusive use")]
-    ExclusiveUse { name: Arc<str>, vhost: Arc<str> },
-    #[error(transparent)]
-    Argument(#[from] arguments::Invalid),
     #[error("reply consumer cannot acknowledge")]
     ReplyConsumerAcks,
     #[error("reply consumer already set")]
@@ -53,8 +41,6 @@ pub(super) enum Error {
     TimedOut { channel: u16, after_ms: u64 },
     #[error("more than {0} deliveries wait for room in the channel's prefetch window")]
     HeldTooMany(usize),
-    #[error(transparent)]
-    Outage(#[from] Outage),
 }
 
 /// What a consumer is called, and how it is attached to its queue.
@@ -65,22 +51,13 @@ pub(super) fn request(
     consume: &basic::Consume,
 ) -> Result<(Tag, ConsumeRequest), reply_code::Error> {
     let tag = tag(channel, consume)?;
-    let queue = client.queue(queue)?;
-    crate::checks::check_acknowledges(&client.front, &queue, consume.no_ack)?;
-    arguments::check_type(&queue, &consume.arguments).map_err(Error::from)?;
-    let priority = arguments::priority(&queue, &consume.arguments).map_err(Error::from)?;
-    let timeout_ms = arguments::timeout_ms(&queue, &consume.arguments).map_err(Error::from)?;
-    let config = &client.front.config;
-    let timeout_ms = timeout_ms.or_else(|| config.consumer_timeout_of(&client.vhost(), &queue));
-    let request = ConsumeRequest {
-        channel: channel.id,
-        queue,
+    let wanted = consumer::Wanted {
         no_ack: consume.no_ack,
         exclusive: consume.exclusive,
         prefetch: limit(channel.prefetch, channel.window),
-        priority,
-        timeout_ms,
+        arguments: &consume.arguments,
     };
+    let request = consumer::request(client, channel.id, queue, &wanted)?;
     let terms = Terms {
         queue: request.queue.name.clone(),
         exclusive: consume.exclusive,
@@ -109,17 +86,6 @@ pub(super) fn tag(channel: &Channel, consume: &basic::Consume) -> Result<Arc<str
         return Err(Error::TagInUse(tag.to_string()));
     }
     Ok(tag)
-}
-
-/// Why a host did not attach a consumer.
-pub(super) fn refused(queue: &Queue, error: &ConsumeError) -> Error {
-    match error {
-        ConsumeError::ExclusiveUse(name) => Error::ExclusiveUse {
-            name: name.clone(),
-            vhost: queue.vhost.clone(),
-        },
-        ConsumeError::Queue(error) => Outage::of(queue, CONSUMING, error).into(),
-    }
 }
 
 /// How much a consumer may hold of its queue, by its own prefetch and the channel's window; 0 = no limit.
@@ -254,45 +220,6 @@ pub(super) fn send_got(
     wire.send_content(number, &method, properties, body);
 }
 
-/// What a message is handed out with.
-pub(super) fn properties(delivery: &Delivery) -> Properties {
-    with_added_headers(delivery).unwrap_or_default()
-}
-
-/// `None` when they go out as they came.
-#[inline]
-fn changed_properties(delivery: &Delivery, head: &Head<'_>) -> Option<Bytes> {
-    if !head.has_died() && delivery.delivery_count == 0 && delivery.acquired_count == 0 {
-        return None;
-    }
-    with_added_headers(delivery).map(|properties| properties.to_bytes())
-}
-
-/// Its properties with what the broker has to say.
-fn with_added_headers(delivery: &Delivery) -> Option<Properties> {
-    let message = delivery.message.unpack();
-    let counts = [
-        ("x-delivery-count", delivery.delivery_count),
-        ("x-acquired-count", delivery.acquired_count),
-    ];
-    // They were checked when the message was published.
-    let mut properties = Properties::parse(message.properties.clone()).ok()?;
-    if let Some(deaths) = &message.deaths {
-        let headers = properties.headers.get_or_insert_default();
-        for (name, value) in deaths.headers() {
-            headers.set(&name, values::value_to_wire(&value));
-        }
-        properties.expiration = None;
-    }
-    for (name, count) in counts {
-        if count > 0 {
-            let headers = properties.headers.get_or_insert_default();
-            headers.set(name, Value::I64(count.into()));
-        }
-    }
-    Some(properties)
-}
-
 /// Carries out an ack, nack or reject, now or at commit.
 pub(super) fn settle(
     session: &mut Session,
@@ -325,17 +252,8 @@ fn settle_now(
     outcome: Outcome,
     metrics: &Metrics,
 ) {
-    let counter = match outcome {
-        Outcome::Ack => &metrics.messages_acknowledged,
-        Outcome::Requeue | Outcome::Fail => &metrics.messages_requeued,
-        Outcome::Reject => &metrics.messages_rejected,
-    };
-    counter.inc_by(taken.len() as u64);
     let receipts = taken.into_iter().map(|(_, receipt)| receipt);
-    match outcome {
-        Outcome::Requeue => session.requeue(receipts),
-        outcome => session.settle(receipts, outcome),
-    }
+    consumer::settle(session, receipts, outcome, metrics);
 }
 
 /// `basic.recover`: everything unacknowledged goes back to its queue.

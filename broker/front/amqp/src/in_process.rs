@@ -11,8 +11,8 @@ use machine::metadata::image::Listener as Kind;
 use tokio::net::UnixStream;
 use tokio_util::sync::CancellationToken;
 
-use super::Front;
 use super::connection::{self, Arrival};
+use broker_vhost::Front;
 
 /// Stands in for the client's port, so that each connection has its own name.
 static NEXT_NUMBER: AtomicU16 = AtomicU16::new(1);

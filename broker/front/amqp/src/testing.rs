@@ -18,7 +18,8 @@ use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
-use super::{Config, Front, Metrics, connection, serve};
+use super::{connection, serve};
+use broker_vhost::{Config, Front, Metrics};
 use client::Client;
 
 /// A front on a port of its own; everything is gone when it is dropped.
@@ -68,8 +69,8 @@ impl Fixture {
             metadata,
             queues: Queues::start(parts).unwrap(),
 
-            replies: super::Replies::start(Mesh::alone(this), metrics.clone()),
-            tracking: super::Tracking::start(Mesh::alone(this)),
+            replies: broker_vhost::Replies::start(Mesh::alone(this), metrics.clone()),
+            tracking: broker_vhost::Tracking::start(Mesh::alone(this)),
             metrics,
             cluster_name: "test".into(),
         });

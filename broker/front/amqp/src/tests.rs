@@ -14,6 +14,6 @@ mod replies;
 mod requeues;
 mod slow;
 
-use crate::Config;
 use crate::testing::Fixture;
 use crate::testing::client::{self, Client};
+use broker_vhost::Config;

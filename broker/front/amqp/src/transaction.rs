@@ -4,9 +4,9 @@ use std::collections::HashSet;
 
 use broker_queue::{Outcome, Receipt, Session};
 
-use super::Front;
-use super::memory_charge::MemoryCharge;
-use super::publish::Routed;
+use broker_vhost::Front;
+use broker_vhost::memory_charge::MemoryCharge;
+use broker_vhost::publish::Routed;
 
 /// Why a transaction cannot go on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]

@@ -3,7 +3,7 @@
 use axum::extract::{Path, Query, State};
 use axum::routing::get;
 use axum::{Json, Router};
-use broker_amqp::tracking::{Channel, Connection};
+use broker_vhost::tracking::{Channel, Connection};
 use machine::metadata::image::Image;
 use serde_json::{Value, json};
 

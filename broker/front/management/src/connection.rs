@@ -4,8 +4,8 @@ use axum::extract::{Path, Query, State};
 use axum::http::{HeaderMap, StatusCode};
 use axum::routing::get;
 use axum::{Json, Router};
-use broker_amqp::tracking::{Connection, Which};
 use broker_queue_store::values::json;
+use broker_vhost::tracking::{Connection, Which};
 use machine::metadata::image::Image;
 use serde_json::{Value, json};
 

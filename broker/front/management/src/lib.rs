@@ -2,8 +2,8 @@
 //! people's test suites ask for, with its paths, field names and answers.
 //!
 //! What exists comes from the metadata image, what is going on from the brokers themselves ([`survey`],
-//! [`broker_amqp::Tracking`]), so every path answers from any broker. Queues, exchanges, bindings and messages
-//! are changed by AMQP's own methods ([`broker_amqp::Direct`]): both refuse the same. Answers are put together
+//! [`broker_vhost::Tracking`]), so every path answers from any broker. Queues, exchanges, bindings and messages
+//! are changed by AMQP's own methods ([`broker_vhost::Direct`]): both refuse the same. Answers are put together
 //! as JSON where they are given: their shapes are RabbitMQ's.
 //!
 //! What has paths has a file, with its `routes`. The other files are what these share: who asks ([`login`], [`role`]),
@@ -63,10 +63,10 @@ use std::sync::Arc;
 use axum::Router;
 use axum::extract::{DefaultBodyLimit, Request};
 use axum::routing::get;
-use broker_amqp::{Direct, Front};
 use broker_metadata as metadata;
 use broker_net::Room;
 use broker_shovel::Shovels;
+use broker_vhost::{Direct, Front};
 use futures::future::BoxFuture;
 use machine::metadata::command::{Command, Reply};
 use machine::metadata::image::{Image, Vhost};

@@ -8,8 +8,8 @@ use axum::routing::post;
 use axum::{Json, Router};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use broker_amqp::Got;
 use broker_queue::Outcome;
+use broker_vhost::Got;
 use bytes::Bytes;
 use serde_json::{Value, json};
 

@@ -6,11 +6,11 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use broker_amqp::Metrics;
 use broker_auth::Outcomes;
 use broker_peer::{Handler, Mesh, Service};
 use broker_queue::{self as queue, Figures, Queues, Stats};
 use broker_runtime::clock::timeout;
+use broker_vhost::Metrics;
 use bytes::Bytes;
 use futures::FutureExt as _;
 use futures::future::BoxFuture;

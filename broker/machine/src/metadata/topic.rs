@@ -91,6 +91,11 @@ pub(super) fn create(
     Ok(Reply::TopicCreated { id })
 }
 
+/// The sessions of MQTT clients. Of level 10.
+pub const MQTT_SESSIONS_TOPIC: &str = "__millrace_mqtt_sessions";
+/// The retained messages of MQTT. Of level 10.
+pub const MQTT_RETAINED_TOPIC: &str = "__millrace_mqtt_retained";
+
 /// Whether a topic of that name is the cluster's own, there or not.
 pub fn is_internal(name: &str) -> bool {
     matches!(
@@ -99,6 +104,8 @@ pub fn is_internal(name: &str) -> bool {
             | "__transaction_state"
             | "__share_group_state"
             | super::failure::STATE_TOPIC
+            | MQTT_SESSIONS_TOPIC
+            | MQTT_RETAINED_TOPIC
     )
 }
 

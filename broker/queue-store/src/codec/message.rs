@@ -8,7 +8,7 @@ use bytes::{Buf, BufMut, Bytes, BytesMut};
 use super::{
     Malformed, byte, bytes, count, optional, put_bytes, put_optional, put_uint, slice, text, uint,
 };
-use crate::message::{Death, Deaths, Message, Reason};
+use crate::message::{Death, Deaths, Message, Original, Reason};
 
 /// Bytes that a death takes at least.
 const DEATH_BYTES_MIN: usize = 14;
@@ -20,6 +20,8 @@ const DELAY: u8 = 4;
 const BLIND_COPIES: u8 = 8;
 /// Of level 9.
 const STAMP: u8 = 16;
+/// Of level 10.
+const ORIGINAL: u8 = 32;
 
 /// The beginning of an envelope, and all of most: borrowed from where it is read.
 #[derive(Clone, Copy, Debug, Default)]
@@ -58,7 +60,8 @@ impl<'a> Head<'a> {
                 | flag(message.deaths.is_some(), DEATHS)
                 | flag(message.delay_ms.is_some(), DELAY)
                 | flag(message.blind_copies.is_some(), BLIND_COPIES)
-                | flag(message.stamp.is_some(), STAMP),
+                | flag(message.stamp.is_some(), STAMP)
+                | flag(message.original.is_some(), ORIGINAL),
             exchange: message.exchange.as_bytes(),
             routing_key: message.routing_key.as_bytes(),
             properties: &message.properties,
@@ -89,7 +92,7 @@ impl<'a> Head<'a> {
 
     /// The stamp of the encoded envelope that this is the head of. `rest` is what follows the head.
     pub(crate) fn stamp(&self, envelope: &[u8], mut rest: &'a [u8]) -> Option<Cow<'a, [u8]>> {
-        match self.flags & !PERSISTENT {
+        match self.flags & !(PERSISTENT | ORIGINAL) {
             STAMP => slice(&mut rest).ok().map(Cow::Borrowed),
             flags if flags & STAMP != 0 => {
                 let message = self::envelope(&mut Bytes::copy_from_slice(envelope)).ok()?;
@@ -97,6 +100,22 @@ impl<'a> Head<'a> {
             }
             _ => None,
         }
+    }
+
+    /// The metadata of the envelope's original, if that is of `protocol`. `rest` is what follows the head.
+    pub(crate) fn original(&self, mut rest: &'a [u8], protocol: u8) -> Option<&'a [u8]> {
+        if self.flags & ORIGINAL == 0 {
+            return None;
+        }
+        if self.flags & (DEATHS | DELAY | BLIND_COPIES) != 0 {
+            let mut input = Bytes::copy_from_slice(rest);
+            history(self.flags, &mut input, &mut Message::default()).ok()?;
+            rest = rest.get(rest.len() - input.len()..)?;
+        }
+        if self.flags & STAMP != 0 {
+            slice(&mut rest).ok()?;
+        }
+        (byte(&mut rest).ok()? == protocol).then(|| slice(&mut rest).ok())?
     }
 
     /// Bytes of its names and properties.
@@ -144,6 +163,10 @@ pub fn put_envelope(out: &mut BytesMut, message: &Message) {
     if let Some(stamp) = &message.stamp {
         put_bytes(out, stamp);
     }
+    if let Some(original) = &message.original {
+        out.put_u8(original.protocol);
+        put_bytes(out, &original.metadata);
+    }
 }
 
 fn put_texts(out: &mut BytesMut, texts: &[Arc<str>]) {
@@ -189,9 +212,13 @@ pub(crate) fn envelope_len(input: &Bytes) -> Result<usize, Malformed> {
     let mut rest = &input[..];
     let head = Head::read(&mut rest)?;
     let is_text = |name: &[u8]| name.is_ascii() || str::from_utf8(name).is_ok();
-    let is_plain = head.flags & !(PERSISTENT | STAMP) == 0;
+    let is_plain = head.flags & !(PERSISTENT | STAMP | ORIGINAL) == 0;
     if is_plain && is_text(head.exchange) && is_text(head.routing_key) {
         if head.flags & STAMP != 0 {
+            slice(&mut rest)?;
+        }
+        if head.flags & ORIGINAL != 0 {
+            byte(&mut rest)?;
             slice(&mut rest)?;
         }
         return Ok(input.len() - rest.len());
@@ -226,6 +253,19 @@ pub fn envelope(input: &mut Bytes) -> Result<Message, Malformed> {
     };
     let flags = head.flags;
     input.advance(input.len() - rest.len());
+    history(flags, input, &mut message)?;
+    if flags & STAMP != 0 {
+        message.stamp = Some(Arc::from(&*bytes(input)?));
+    }
+    if flags & ORIGINAL != 0 {
+        let (protocol, metadata) = (byte(input)?, bytes(input)?);
+        message.original = Some(Original { protocol, metadata });
+    }
+    Ok(message)
+}
+
+/// The parts between the head and the stamp, which few messages have.
+fn history(flags: u8, input: &mut Bytes, message: &mut Message) -> Result<(), Malformed> {
     if flags & DEATHS != 0 {
         message.deaths = Some(Arc::new(deaths(input)?));
     }
@@ -235,10 +275,7 @@ pub fn envelope(input: &mut Bytes) -> Result<Message, Malformed> {
     if flags & BLIND_COPIES != 0 {
         message.blind_copies = Some(texts(input)?.into());
     }
-    if flags & STAMP != 0 {
-        message.stamp = Some(Arc::from(&*bytes(input)?));
-    }
-    Ok(message)
+    Ok(())
 }
 
 fn texts(input: &mut Bytes) -> Result<Vec<Arc<str>>, Malformed> {

@@ -42,9 +42,13 @@ impl Packer {
 
     pub fn push(&mut self, message: &Message) {
         let names = message.exchange.len() + message.routing_key.len();
-        self.put(names + message.properties.len(), &message.body, |out| {
-            codec::message::put_envelope(out, message);
-        });
+        self.put(
+            names + message.properties.len() + message.original_len(),
+            &message.body,
+            |out| {
+                codec::message::put_envelope(out, message);
+            },
+        );
     }
 
     /// A message of which `head` says all.

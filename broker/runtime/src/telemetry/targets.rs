@@ -4,10 +4,11 @@
 //! log event is its real module path, such as `broker_kafka`. This module translates between the two.
 
 /// A logger, and a module that belongs to it. The first row that matches a module names it.
-const MODULES: [(&str, &str); 30] = [
+const MODULES: [(&str, &str); 31] = [
     ("broker::admin", "broker_admin"),
     ("broker::amqp", "broker_amqp"),
     ("broker::amqp", "broker_auth"),
+    ("broker::amqp", "broker_vhost"),
     ("broker::clock", "broker_runtime::clock"),
     ("broker::config", "broker_config"),
     ("broker::coordinator", "broker_coordinator"),

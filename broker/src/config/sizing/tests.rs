@@ -1,6 +1,6 @@
-use broker_amqp as amqp;
 use broker_kafka as kafka;
 use broker_partition as partition;
+use broker_vhost as vhost;
 
 use super::*;
 use crate::config::Invalid;
@@ -43,7 +43,7 @@ fn memory_bounds(config: &Config) -> [usize; 7] {
         kafka.group_bytes_max,
         partition.tails_bytes_max,
         partition.cleaner_keys_bytes_max,
-        amqp::Config::from_broker(config, config.stream_defaults()).contents_bytes_max,
+        vhost::Config::from_broker(config, config.stream_defaults()).contents_bytes_max,
     ]
     .map(|bytes| bytes >> 20)
 }

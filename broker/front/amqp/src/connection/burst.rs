@@ -15,7 +15,7 @@ use machine::routing::{self, Routed};
 
 use super::Connection;
 use crate::channel::{Channel, Mode};
-use crate::topology::Client;
+use broker_vhost::topology::Client;
 
 struct Burst<'a> {
     client: &'a Client,
@@ -117,7 +117,7 @@ impl<'a> Burst<'a> {
     }
 
     /// Where the connection has published so before, if that is just some queues. Permissions are part of the virtual host,
-    /// and [`crate::publish`] routes nothing that is refused: what is known is allowed.
+    /// and [`broker_vhost::publish`] routes nothing that is refused: what is known is allowed.
     #[inline]
     fn route(&mut self, exchange: &'a str, key: &'a str) -> Option<&'a Routed> {
         if let Some((last_exchange, last_key, routed)) = self.last
@@ -131,13 +131,13 @@ impl<'a> Burst<'a> {
             || routed.later.is_some()
             || !routed.histories.is_empty()
             || !routed.checked.is_empty()
-            || crate::publish::check_not_restoring(self.client, routed).is_err()
+            || broker_vhost::publish::check_not_restoring(self.client, routed).is_err()
         {
             return None;
         }
         for topic in routed.topics() {
             if self.unchecked_topic != Some(topic)
-                && crate::checks::has_checks(&self.client.front, topic)
+                && broker_vhost::checks::has_checks(&self.client.front, topic)
             {
                 return None;
             }

@@ -7,10 +7,10 @@ use broker_queue::Consumer;
 use tokio::sync::oneshot;
 
 use super::Connection;
-use super::leaving::await_deletion;
 use super::operation::Done;
 use crate::channel::Answer;
-use crate::outage::Outage;
+use broker_vhost::leaving::await_deletion;
+use broker_vhost::outage::Outage;
 
 /// Class and method id.
 const CANCEL: (u16, u16) = (60, 30);

@@ -8,14 +8,15 @@ use machine::metadata::feature::Level;
 
 use super::Connection;
 use super::operation::{Done, Waiting};
-use crate::access::Resource;
 use crate::channel::{Answer, Mode};
 use crate::confirms::Confirms;
-use crate::direct_reply;
-use crate::outage::Outage;
+use crate::consume;
 use crate::reply_code::Error;
 use crate::transaction::{self, Transaction};
-use crate::{consume, publish, stream};
+use broker_vhost::access::Resource;
+use broker_vhost::direct_reply;
+use broker_vhost::outage::Outage;
+use broker_vhost::{consumer, publish, stream};
 
 /// What RabbitMQ says it was doing when a quorum queue did not answer.
 const GETTING: &str = "getting a message from";
@@ -148,10 +149,10 @@ impl Connection {
             Answer::Wanted
         };
         channel.attaching = Some((attaching.consumer, tag, answer));
-        let late = Outage::late(&queue, consume::CONSUMING);
+        let late = Outage::late(&queue, consumer::CONSUMING);
         self.begin(number, (60, 20), late, async move {
             let attached = attaching.attached.await;
-            attached.map_err(|error| consume::refused(&queue, &error))?;
+            attached.map_err(|error| consumer::refused(&queue, &error))?;
             Ok(Done::Attached)
         });
         Ok(())
@@ -165,7 +166,7 @@ impl Connection {
         self.client.may_read_topic(&queue)?;
         stream::refuse(&queue, stream::Error::Get)?;
         let no_ack = get.no_ack;
-        crate::checks::check_acknowledges(&self.client.front, &queue, no_ack)?;
+        broker_vhost::checks::check_acknowledges(&self.client.front, &queue, no_ack)?;
         let got = self.session.get(channel.id, &queue, no_ack);
         let late = Outage::late(&queue, GETTING);
         self.begin(number, (60, 70), late, async move {
@@ -297,8 +298,8 @@ impl Connection {
             return Err(transaction::Error::Committing.into());
         }
         self.metrics.messages_published.inc();
-        let (client, routes) = (&self.client, &mut self.routes);
-        let routed = match publish::route(client, routes, channel, &publish, content) {
+        let (client, routes, sender) = (&self.client, &mut self.routes, channel.sender());
+        let routed = match publish::route(client, routes, sender, &publish, content) {
             Err(publish::Error::Check(refused))
                 if refused.is_unsure && matches!(channel.mode, Mode::Confirm(_)) =>
             {

@@ -9,10 +9,10 @@ use super::{Connection, OUTPUT_BYTES_MAX};
 use crate::channel::{Answer, Channel, Mode};
 use crate::confirms::Told;
 use crate::consume;
-use crate::direct_reply::Reply;
-use crate::metrics::Sent;
 use crate::reply_code::Error;
 use crate::transaction::{self, Committed};
+use broker_vhost::direct_reply::Reply;
+use broker_vhost::metrics::Sent;
 
 /// About what the frames of a delivery take beside its message.
 const FRAMES_BYTES: usize = 128;

@@ -7,13 +7,13 @@ use amqp_wire::session::{Closed, Config, Event, Session as Wire};
 use amqp_wire::{Exception, ReplyCode};
 use broker_auth::{Login, Origin};
 use broker_net::{PendingLogin, Stream};
+use broker_vhost::login::Claim;
 use tokio::net::TcpStream;
 
 use super::clock::Clock;
-use super::socket::{Read, Socket};
-use crate::Front;
-use crate::access::Access;
-use crate::topology::Client;
+use broker_net::socket::{Read, Socket};
+use broker_vhost::Front;
+use broker_vhost::topology::Client;
 
 /// A connection before its handshake.
 pub(crate) enum Arrival {
@@ -109,13 +109,7 @@ pub(super) async fn shake(
                         }
                     };
                     wire.accept_open();
-                    let client = Client {
-                        owner: front.queues.owner(),
-                        vhost: name,
-                        user: login.name.clone(),
-                        access: Access::new(&front, origin, login),
-                        front,
-                    };
+                    let client = Client::new(front, origin, login, name);
                     return Ok(Some(Opened {
                         socket,
                         wire,
@@ -156,26 +150,12 @@ async fn log_in(
     event: &Event,
     certificate: Option<&broker_net::Certificate>,
 ) -> Option<Login> {
-    let (user, login) = match event {
-        Event::Login(given) => (
-            &given.user,
-            front
-                .security
-                .log_in_by_password(origin, &given.user, &given.password)
-                .await,
-        ),
-        _ => (
-            &certificate?.subject,
-            front
-                .security
-                .log_in_by_certificate(origin, certificate?)
-                .await,
-        ),
+    let claim = match event {
+        Event::Login(given) => Claim::Password {
+            user: &given.user,
+            password: &given.password,
+        },
+        _ => Claim::Certificate(certificate?),
     };
-    front.metrics.attempts.count("amqp091", login.is_some());
-    if login.is_none() {
-        front.metrics.logins_refused.inc();
-        tracing::warn!(peer = %origin.address, %user, "AMQP login refused");
-    }
-    login
+    front.log_in(origin, "amqp091", claim).await
 }

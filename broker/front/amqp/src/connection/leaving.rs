@@ -17,18 +17,13 @@ use tokio_util::sync::CancellationToken;
 
 use super::Connection;
 use super::operation::{Operation, Over};
-use super::socket::{DRAIN, Socket};
 use crate::channel::Channel;
-use crate::topology::{self, Client};
-
-/// How long a client that is to hear the end waits for what has to be given up; the rest is given up after it.
-const GIVE_UP_TIMEOUT: Duration = Duration::from_secs(5);
+use broker_net::socket::{DRAIN, Socket};
+use broker_vhost::leaving::{GIVE_UP_TIMEOUT, await_deletion, give_up_queues};
+use broker_vhost::topology::Client;
 
 /// The longest wait for a client to close its socket after close-ok.
 const LINGER_MAX: Duration = Duration::from_secs(30);
-
-/// Exclusive queues that are deleted beside each other, and so share an entry of the metadata.
-const DELETIONS_AT_ONCE: usize = 64;
 
 /// Auto-delete queues that a channel remembers before it forgets those that are gone.
 const REMEMBERED_MAX: usize = 64;
@@ -170,36 +165,6 @@ async fn give_up(
     // Consumers leave before the queues that only this connection could use go away.
     drop(session);
     give_up_queues(&client, auto_delete).await;
-}
-
-/// Deletes the queues that only this connection could use, and waits for those that go with its consumers.
-async fn give_up_queues(client: &Client, auto_delete: Vec<Arc<Queue>>) {
-    client.owner.leave();
-    let exclusive = topology::queue::exclusive_queues(client);
-    let deletions = futures::stream::iter(&exclusive).for_each_concurrent(DELETIONS_AT_ONCE, |queue| async move {
-        if let Err(error) = topology::queue::delete_now(client, queue).await {
-            tracing::warn!(queue = %queue.name, %error, "exclusive queue is not deleted; it is tried again");
-            client.front.queues.delete_abandoned(queue);
-        }
-    });
-    deletions.await;
-    if !exclusive.is_empty() {
-        client.front.metadata.await_others().await;
-    }
-    await_deletion(client, auto_delete).await;
-}
-
-/// Waits until auto-delete queues that have lost their last consumer are gone, but not for ever: the
-/// metadata group may not have answered their host.
-pub(super) async fn await_deletion(client: &Client, queues: Vec<Arc<Queue>>) {
-    if queues.is_empty() {
-        return;
-    }
-    let deletion = topology::queue::await_deletion(client, queues);
-    if timeout(GIVE_UP_TIMEOUT, deletion).await.is_err() {
-        tracing::warn!("an auto-delete queue is still there; its host goes on to try to delete it");
-    }
-    client.front.metadata.await_others().await;
 }
 
 #[cfg(test)]

@@ -5,9 +5,9 @@ use amqp_wire::method::channel::OpenOk;
 use super::Connection;
 use super::operation::Done;
 use crate::channel::Channel;
-use crate::outage::Outage;
 use crate::reply_code::Error;
-use crate::tracking::Which;
+use broker_vhost::outage::Outage;
+use broker_vhost::tracking::Which;
 
 /// RabbitMQ blames no method.
 const NO_METHOD: (u16, u16) = (0, 0);

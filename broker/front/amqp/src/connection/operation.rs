@@ -5,8 +5,8 @@
 //! [`Config::operation_timeout`], in memory by [`Config::waiting_bytes_max`] of a connection, above which
 //! its socket is not read.
 //!
-//! [`Config::operation_timeout`]: crate::Config::operation_timeout
-//! [`Config::waiting_bytes_max`]: crate::Config::waiting_bytes_max
+//! [`Config::operation_timeout`]: broker_vhost::Config::operation_timeout
+//! [`Config::waiting_bytes_max`]: broker_vhost::Config::waiting_bytes_max
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -20,8 +20,8 @@ use futures::future::BoxFuture;
 use super::Connection;
 use crate::channel::Answer;
 use crate::consume;
-use crate::outage::Outage;
 use crate::reply_code::Error;
+use broker_vhost::outage::Outage;
 
 /// Class and method id of `queue.declare`.
 pub(super) const DECLARE_QUEUE: (u16, u16) = (50, 10);

@@ -10,8 +10,8 @@ use super::Connection;
 use super::events::Pending;
 use crate::channel::ReplyConsumer;
 use crate::consume::{self, Error};
-use crate::direct_reply::{Inbox, Reply};
-use crate::metrics::Sent;
+use broker_vhost::direct_reply::{Inbox, Reply};
+use broker_vhost::metrics::Sent;
 
 impl Connection {
     /// `basic.consume` on the pseudo queue.

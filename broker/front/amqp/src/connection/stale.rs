@@ -10,9 +10,9 @@ use broker_queue::Confirm;
 use super::Connection;
 use crate::channel::Mode;
 use crate::confirms::Told;
-use crate::outage::Outage;
-use crate::publish::Routed;
 use crate::reply_code::Error;
+use broker_vhost::outage::Outage;
+use broker_vhost::publish::Routed;
 
 impl Connection {
     /// Whether publishes in the input must wait for a renewal of the lease.

@@ -7,12 +7,12 @@ use machine::metadata::image::Destination;
 
 use super::Connection;
 use super::operation::{DECLARE_QUEUE, Done};
-use crate::access::Resource;
 use crate::consume;
-use crate::outage::Outage;
 use crate::reply_code::Error;
-use crate::stream;
-use crate::topology::{self, BindingRequest};
+use broker_vhost::access::Resource;
+use broker_vhost::outage::Outage;
+use broker_vhost::stream;
+use broker_vhost::topology::{self, BindingRequest};
 
 impl Connection {
     pub(super) fn exchange(&mut self, number: u16, method: &exchange::Method) {

@@ -8,7 +8,7 @@ use broker_runtime::clock::wall_ms;
 
 use super::{Connection, Opened};
 use crate::channel::{Channel, Mode};
-use crate::tracking::{self, Activity, Consumer, Control, Tracked};
+use broker_vhost::tracking::{self, Activity, Consumer, Control, Tracked};
 
 /// Counts a new connection in among the open ones.
 pub(super) fn track(opened: &Opened, peer: SocketAddr, local: SocketAddr) -> Tracked {
@@ -21,6 +21,7 @@ pub(super) fn track(opened: &Opened, peer: SocketAddr, local: SocketAddr) -> Tra
         local,
         vhost: client.vhost.to_string(),
         user: client.user.clone(),
+        protocol: None,
         mechanism: wire.mechanism().to_owned(),
         has_tls: client.access.permissions.origin.listener.protocol.has_tls(),
         client_properties: values::from_wire(wire.client_properties()),

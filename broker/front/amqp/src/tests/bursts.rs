@@ -211,7 +211,7 @@ async fn what_is_left_of_a_write_when_the_session_is_full_goes_on_without_more_i
         session_inflight_bytes_max: 500,
         ..broker_queue::Config::default()
     };
-    let fixture = Fixture::with_queues(crate::Config::default(), queues).await;
+    let fixture = Fixture::with_queues(broker_vhost::Config::default(), queues).await;
     let mut client = fixture.client().await;
     declare(&mut client, "q").await;
     let bodies = (0..100).map(|number| format!("{number:0100}"));

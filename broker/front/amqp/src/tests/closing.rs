@@ -7,7 +7,7 @@ use tokio::time::timeout;
 
 use super::Fixture;
 use super::client::Client;
-use crate::tracking::Which;
+use broker_vhost::tracking::Which;
 
 /// Closes the connection, and checks that the broker leaves the socket open.
 async fn close(client: &mut Client) {

@@ -5,8 +5,8 @@ use std::fs::File;
 use std::path::Path;
 use std::time::Duration;
 
-use broker_amqp::Direct;
 use broker_auth::Login;
+use broker_vhost::Direct;
 use futures::StreamExt as _;
 use futures::future::BoxFuture;
 use machine::metadata::feature::Levels;

@@ -1,7 +1,7 @@
 //! What is told of this broker: who it is, its process and machine, its connections, and the messages that go
 //! through them.
 
-use broker_amqp as amqp;
+use broker_vhost as vhost;
 
 use super::super::survey::NodeStats;
 use super::super::{Api, node};
@@ -82,7 +82,7 @@ const OF_NODE: [Metric<NodeStats>; 17] = [
 ];
 
 /// `global_messages_NAME_total`.
-const OF_MESSAGES: [Metric<amqp::Metrics>; 12] = [
+const OF_MESSAGES: [Metric<vhost::Metrics>; 12] = [
     counter("received", "received from publishers", |of| {
         of.messages_published.get()
     }),

@@ -1,0 +1,1 @@
+//! MQTT between bytes and meaning.

@@ -1,0 +1,176 @@
+//! The socket of a connection and its input buffer.
+
+use std::cell::RefCell;
+use std::io;
+use std::time::Duration;
+
+use bytes::{Buf, BytesMut};
+use tokio::io::AsyncWriteExt as _;
+use tokio::time::timeout;
+
+use super::{Reader, Stream, Writer};
+
+/// How long a client has to take the last output of a connection that it has closed.
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Bytes taken off a socket at once.
+const READ_LEN: usize = 256 * 1024;
+
+/// The same where what is read may have to stay in the input, uncounted.
+const SHORT_READ_LEN: usize = 16 * 1024;
+
+/// How long a closed connection is drained, so that the client can read why.
+pub const DRAIN: Duration = Duration::from_millis(500);
+
+thread_local! {
+    /// One per thread of the runtime: input is copied out of it at its real size, so a connection
+    /// without traffic holds no buffer, and a kept message holds no more than what came with it.
+    static SCRATCH: RefCell<Box<[u8]>> = RefCell::new(vec![0; READ_LEN].into_boxed_slice());
+}
+
+pub struct Socket {
+    reader: Reader,
+    writer: Writer,
+    pub input: BytesMut,
+}
+
+/// Does the other side still send?
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Read {
+    Some,
+    /// Woken without data.
+    Nothing,
+    End,
+}
+
+impl Socket {
+    pub fn new(stream: Stream) -> Self {
+        Self {
+            reader: stream.reader,
+            writer: stream.writer,
+            input: BytesMut::new(),
+        }
+    }
+
+    pub async fn readable(&self) -> io::Result<()> {
+        self.reader.readable().await
+    }
+
+    /// See [`Reader::set_low_water`].
+    pub fn set_low_water(&self, bytes: usize) -> io::Result<()> {
+        self.reader.set_low_water(bytes)
+    }
+
+    pub async fn writable(&self) -> io::Result<()> {
+        self.writer.writable().await
+    }
+
+    /// TLS holds output that the socket has not taken; [`Self::writable`] sends it.
+    pub fn has_unsent(&self) -> bool {
+        self.writer.has_unsent()
+    }
+
+    /// Appends what is there to the input. Never waits.
+    pub fn try_read(&mut self) -> io::Result<Read> {
+        self.try_read_at_most(READ_LEN)
+    }
+
+    /// As [`Self::try_read`], for while memory is short.
+    pub fn try_read_little(&mut self) -> io::Result<Read> {
+        self.try_read_at_most(SHORT_READ_LEN)
+    }
+
+    fn try_read_at_most(&mut self, bytes: usize) -> io::Result<Read> {
+        SCRATCH.with_borrow_mut(|scratch| {
+            let scratch = scratch.get_mut(..bytes).unwrap_or_default();
+            match self.reader.try_read(scratch) {
+                Ok(0) => Ok(Read::End),
+                Ok(len) => {
+                    self.input
+                        .extend_from_slice(scratch.get(..len).unwrap_or_default());
+                    Ok(Read::Some)
+                }
+                Err(error) if error.kind() == io::ErrorKind::WouldBlock => Ok(Read::Nothing),
+                Err(error) => Err(error),
+            }
+        })
+    }
+
+    /// A small rest of the input does not hold on to all that was read with it.
+    pub fn trim_input(&mut self) {
+        if self.input.is_empty() {
+            self.input = BytesMut::new();
+        } else if self.input.len() < READ_LEN / 16 {
+            self.input = BytesMut::from(&self.input[..]);
+        }
+    }
+
+    /// Writes as much of `output` as the socket takes. Never waits; `true` if anything went out.
+    pub fn try_write(&mut self, output: &mut BytesMut) -> io::Result<bool> {
+        let mut wrote = false;
+        while !output.is_empty() {
+            match self.writer.try_write(output) {
+                Ok(len) => {
+                    output.advance(len);
+                    wrote |= len > 0;
+                }
+                Err(error) if error.kind() == io::ErrorKind::WouldBlock => return Ok(wrote),
+                Err(error) => return Err(error),
+            }
+        }
+        // Kept, it would be as large as the largest burst for as long as the connection is idle.
+        *output = BytesMut::new();
+        Ok(wrote)
+    }
+
+    /// Waits until all of `output` is written.
+    pub async fn write_all(&mut self, output: &mut BytesMut) -> io::Result<()> {
+        while !output.is_empty() {
+            self.try_write(output)?;
+            if !output.is_empty() {
+                self.writable().await?;
+            }
+        }
+        self.writer.flush().await
+    }
+
+    /// Says the end and reads away what still comes: a socket that is closed with unread input is
+    /// reset, and the client would never see our last frame.
+    pub async fn finish(mut self, mut output: BytesMut) {
+        let drain = async {
+            self.write_all(&mut output).await?;
+            self.writer.shutdown().await?;
+            self.discard_input().await
+        };
+        if let Ok(Err(error)) = timeout(DRAIN, drain).await {
+            tracing::trace!(%error, "connection ended before its last bytes were read");
+        }
+    }
+
+    /// Writes `output`, which ends with `connection.close-ok`, and waits until the client closes the socket.
+    ///
+    /// The broker's side stays open, as RabbitMQ's does. A client that reads in one thread and closes in another
+    /// would see the end of the stream before it has handled close-ok, and report a broken connection.
+    pub async fn await_client_close(mut self, mut output: BytesMut) {
+        let wait = async {
+            timeout(CLOSE_TIMEOUT, self.write_all(&mut output)).await??;
+            self.discard_input().await
+        };
+        if let Err(error) = wait.await {
+            tracing::trace!(%error, "connection ended before close-ok was read");
+        }
+    }
+
+    /// Reads until the end of the stream, and keeps nothing.
+    async fn discard_input(&mut self) -> io::Result<()> {
+        loop {
+            self.input = BytesMut::new();
+            self.readable().await?;
+            if self.try_read_little()? == Read::End {
+                return Ok(());
+            }
+            // `readable` does not yield while the client keeps sending.
+            tokio::task::yield_now().await;
+        }
+    }
+}

@@ -1,0 +1,1 @@
+//! STOMP between bytes and meaning.

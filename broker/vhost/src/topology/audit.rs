@@ -1,0 +1,43 @@
+//! Changes of the topology, for the audit log.
+
+use broker_auth::audit::PendingChange;
+use machine::metadata::command::Command;
+use machine::metadata::image::Destination;
+
+use super::Client;
+
+impl Client {
+    pub fn begin_change(&self, method: &str, name: &str) -> PendingChange {
+        let resource = format!("'{name}' in vhost '{}'", self.vhost);
+        self.access.permissions.begin_change(method, &resource)
+    }
+}
+
+/// The AMQP method behind a command, and the name that it changes.
+pub(super) fn described(command: &Command) -> Option<(&'static str, String)> {
+    let binding =
+        |source: &str, (Destination::Queue(to) | Destination::Exchange(to)): &Destination| {
+            format!("{source} -> {to}")
+        };
+    Some(match command {
+        Command::DeclareExchange { name, .. } => ("exchange.declare", name.clone()),
+        Command::DeleteExchange { name, .. } => ("exchange.delete", name.clone()),
+        Command::DeclareQueue { name, .. } | Command::DeclareStream { name, .. } => {
+            ("queue.declare", name.clone())
+        }
+        Command::DeleteQueue { name, .. }
+        | Command::DeleteQueueById { name, .. }
+        | Command::DeleteStrandedQueue { name, .. } => ("queue.delete", name.clone()),
+        Command::Bind {
+            source,
+            destination,
+            ..
+        } => ("bind", binding(source, destination)),
+        Command::Unbind {
+            source,
+            destination,
+            ..
+        } => ("unbind", binding(source, destination)),
+        _ => return None,
+    })
+}
