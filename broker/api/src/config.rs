@@ -9,6 +9,7 @@ mod definition;
 mod docs;
 mod effect;
 mod effective;
+mod form;
 mod given;
 pub mod protection;
 mod rule;

@@ -12,6 +12,7 @@ pub mod escape;
 pub mod foreign_directory;
 pub mod http;
 pub mod identity;
+pub mod listener;
 pub mod manifest;
 pub mod metric;
 pub mod oauth;

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use api::identity::Role;
 use api::secret::Secret;
-use broker_config::listener::Protocol;
+use broker_config::listener::{Protocol, QueueProtocol};
 use broker_net::tls::{Tls, Unusable};
 use broker_net::{Certificate, Proxies, Transport, http};
 use machine::metadata::image::Listener as Kind;
@@ -21,7 +21,10 @@ use super::settings::{AdminPlaintext, Settings};
 #[derive(Debug)]
 pub struct Listener {
     pub name: Arc<str>,
+    /// Decides the rules of security. MQTT and STOMP have those of [`Kind::Amqp`].
     pub kind: Kind,
+    pub queue_protocol: QueueProtocol,
+    pub is_websocket: bool,
     pub protocol: Protocol,
     /// The first of its kind: its address is the one in the broker's registration.
     pub is_first: bool,
@@ -75,11 +78,28 @@ impl Listener {
         Self::in_process(kind, false)
     }
 
+    /// As [`Self::plain`], for one of the protocols that reach queues.
+    pub fn plain_for(queue_protocol: QueueProtocol, is_websocket: bool) -> Arc<Self> {
+        Arc::new(Self {
+            name: format!("{queue_protocol:?}").to_uppercase().into(),
+            queue_protocol,
+            is_websocket,
+            is_first: queue_protocol == QueueProtocol::Amqp,
+            ..Self::unprotected(Kind::Amqp, false)
+        })
+    }
+
     /// For a client inside the broker, which needs neither TLS nor SASL.
     pub fn in_process(kind: Kind, checks_acls: bool) -> Arc<Self> {
-        Arc::new(Self {
+        Arc::new(Self::unprotected(kind, checks_acls))
+    }
+
+    fn unprotected(kind: Kind, checks_acls: bool) -> Self {
+        Self {
             name: format!("{kind:?}").to_uppercase().into(),
             kind,
+            queue_protocol: QueueProtocol::Amqp,
+            is_websocket: false,
             protocol: Protocol::Plaintext,
             is_first: true,
             transport: Transport::Plain,
@@ -91,7 +111,7 @@ impl Listener {
             rules: Rules::default(),
             jaas_users: Vec::new(),
             provider: None,
-        })
+        }
     }
 }
 
@@ -124,6 +144,8 @@ impl Listeners {
             all.push(Arc::new(Listener {
                 name: name.into(),
                 kind,
+                queue_protocol: own.endpoint.queue_protocol,
+                is_websocket: own.endpoint.is_websocket,
                 protocol: own.endpoint.protocol,
                 is_first: own.is_first,
                 transport: match tls {

@@ -112,6 +112,7 @@ impl Config {
     /// Logs one warning for each key that does not do what its author may expect.
     pub fn log_warnings(&self) {
         self.unknown.iter().for_each(warn_of_ignored);
+        Settings(&self.settings).warn_of_misleading_names(&self.listeners);
         for (key, value) in &self.settings {
             // Inline PEM may have `\n`.
             let is_expected = protection::unprefixed(key)
@@ -157,6 +158,9 @@ impl Config {
         } else {
             noting(problems, given.advertised(&listeners)).unwrap_or_default()
         };
+        for key in ["millrace.mqtt.anonymous", "millrace.stomp.anonymous"] {
+            noting(problems, given.check_anonymous(key));
+        }
         let voters = given.voters(&sole_voter(node_id, &advertised));
         let mut settings = settings.clone();
         tiering::report_store(&mut settings);
@@ -176,9 +180,9 @@ impl Config {
         }
     }
 
-    /// The first listener of that kind.
+    /// The first listener of that kind. It is never one for MQTT or STOMP.
     pub fn listener(&self, listener: Listener) -> Option<&NamedEndpoint> {
-        self.listeners.iter().find(|e| e.listener == listener)
+        self.listeners.iter().find(|e| e.is(listener))
     }
 
     /// The value of a key as given, if it was.

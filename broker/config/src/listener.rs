@@ -1,9 +1,13 @@
 //! Listeners: their names, what they serve, and their security protocols.
 
+use api::listener::Plugin;
 use machine::metadata::image::Listener;
 
 use super::Problem;
 use super::properties::{Settings, host_and_port, invalid};
+
+#[cfg(test)]
+mod tests;
 
 const PROTOCOL_MAP: &str = "listener.security.protocol.map";
 const KINDS: &str = "millrace.listener.kinds";
@@ -13,10 +17,41 @@ const KINDS: &str = "millrace.listener.kinds";
 pub struct NamedEndpoint {
     /// In upper case.
     pub name: String,
+    /// Decides the rules of security. MQTT and STOMP have those of [`Listener::Amqp`].
     pub listener: Listener,
+    pub queue_protocol: QueueProtocol,
+    pub is_websocket: bool,
     pub protocol: Protocol,
     pub host: String,
     pub port: u16,
+}
+
+/// What a listener of the kind [`Listener::Amqp`] speaks. Listeners of the other kinds have the default.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub enum QueueProtocol {
+    /// 0-9-1 and 1.0.
+    #[default]
+    Amqp,
+    Mqtt,
+    Stomp,
+}
+
+impl NamedEndpoint {
+    /// Whether it is a listener of that kind, and none for MQTT or STOMP.
+    pub fn is(&self, kind: Listener) -> bool {
+        self.listener == kind && self.queue_protocol == QueueProtocol::Amqp
+    }
+
+    /// `None` unless it serves MQTT or STOMP.
+    pub fn plugin(&self) -> Option<Plugin> {
+        match (self.queue_protocol, self.is_websocket) {
+            (QueueProtocol::Amqp, _) => None,
+            (QueueProtocol::Mqtt, false) => Some(Plugin::Mqtt),
+            (QueueProtocol::Mqtt, true) => Some(Plugin::WebMqtt),
+            (QueueProtocol::Stomp, false) => Some(Plugin::Stomp),
+            (QueueProtocol::Stomp, true) => Some(Plugin::WebStomp),
+        }
+    }
 }
 
 /// Kafka's security protocols.
@@ -100,8 +135,8 @@ impl Settings<'_> {
         )?;
         self.check_map(
             KINDS,
-            "NAME:KIND with KAFKA, AMQP, MANAGEMENT, REGISTRY or ADMIN",
-            |text| kind_named(text).is_some(),
+            "NAME:KIND with KAFKA, AMQP, MQTT, MQTT_WS, STOMP, STOMP_WS, MANAGEMENT, REGISTRY or ADMIN",
+            |text| kind_named(text).is_some() || Plugin::of_kind(text).is_some(),
         )?;
         let listeners = self.endpoints("listeners", value)?;
         if !listeners.iter().any(|e| e.listener == Listener::Peer) {
@@ -125,6 +160,7 @@ impl Settings<'_> {
             // `PLAINTEXT` may advertise `KAFKA`, and `CONTROLLER` may advertise `PEER`.
             let alike: Vec<usize> = (0..listeners.len())
                 .filter(|at| listeners[*at].listener == given.listener)
+                .filter(|at| listeners[*at].plugin() == given.plugin())
                 .collect();
             let named = listeners.iter().position(|bound| bound.name == given.name);
             let at = match (named, &alike[..]) {
@@ -157,7 +193,7 @@ impl Settings<'_> {
                     key,
                     value,
                     format!(
-                        "'{item}' is not NAME://host:port with NAME one of KAFKA (or PLAINTEXT), SSL, SASL_SSL, AMQP, AMQPS, ADMIN, PEER (or CONTROLLER), MANAGEMENT, REGISTRY, or a name of {PROTOCOL_MAP}"
+                        "'{item}' is not NAME://host:port with NAME one of KAFKA (or PLAINTEXT), SSL, SASL_SSL, AMQP, AMQPS, ADMIN, PEER (or CONTROLLER), MANAGEMENT, REGISTRY, MQTT, MQTTS, MQTT_WS, MQTT_WSS, STOMP, STOMPS, STOMP_WS, STOMP_WSS, or a name of {PROTOCOL_MAP}"
                     ),
                 ));
             };
@@ -180,8 +216,15 @@ impl Settings<'_> {
         let (name, address) = text.split_once("://")?;
         let (host, port) = host_and_port(address)?;
         let name = name.to_ascii_uppercase();
+        let plugin = self.plugin_of(&name);
         Some(NamedEndpoint {
-            listener: self.kind_of(&name)?,
+            listener: plugin.map_or_else(|| self.kind_of(&name), |_| Some(Listener::Amqp))?,
+            queue_protocol: match plugin {
+                None => QueueProtocol::Amqp,
+                Some(Plugin::Mqtt | Plugin::WebMqtt) => QueueProtocol::Mqtt,
+                Some(Plugin::Stomp | Plugin::WebStomp) => QueueProtocol::Stomp,
+            },
+            is_websocket: plugin.is_some_and(Plugin::is_websocket),
             protocol: self.protocol_of(&name),
             name,
             host,
@@ -192,12 +235,51 @@ impl Settings<'_> {
     /// The security protocol of the listener with that name, which need not be one of `listeners`.
     pub fn protocol_of(&self, name: &str) -> Protocol {
         let mapped = self.mapped(PROTOCOL_MAP, name).and_then(Protocol::named);
-        let by_name = if name == "AMQPS" {
+        let is_plugin_with_tls = self.plugin_of(name).is_some()
+            && Plugin::of_listener(name).is_some_and(|(_, has_tls)| has_tls);
+        let by_name = if name == "AMQPS" || is_plugin_with_tls {
             Some(Protocol::Ssl)
         } else {
             Protocol::named(name)
         };
         mapped.or(by_name).unwrap_or(Protocol::Plaintext)
+    }
+
+    /// The name alone counts only if it has no other meaning: released configurations may call any listener MQTT.
+    fn plugin_of(&self, name: &str) -> Option<Plugin> {
+        match self.mapped(KINDS, name).and_then(Plugin::of_kind) {
+            Some(plugin) => kind_named(name).is_none().then_some(plugin),
+            None if self.kind_of(name).is_some() => None,
+            None => Plugin::of_listener(name).map(|(plugin, _)| plugin),
+        }
+    }
+
+    /// Warns of each listener that is named after MQTT or STOMP and serves Kafka only because of the protocol map.
+    pub(super) fn warn_of_misleading_names(&self, listeners: &[NamedEndpoint]) {
+        for NamedEndpoint { name, .. } in listeners.iter().filter(|e| e.is(Listener::Kafka)) {
+            if let Some((plugin, _)) = Plugin::of_listener(name)
+                && self.mapped(KINDS, name).is_none()
+            {
+                let kind = plugin.kind();
+                tracing::warn!(
+                    "the listener {name} serves Kafka clients, because {PROTOCOL_MAP} names it; add {name}:{kind} or {name}:KAFKA to {KINDS}"
+                );
+            }
+        }
+    }
+
+    /// Anonymous clients of MQTT and STOMP need the user that they log in as.
+    pub(super) fn check_anonymous(&self, key: &str) -> Result<(), Problem> {
+        let user = "millrace.amqp.anonymous.login.user";
+        match self.optional(key) {
+            Some(value)
+                if value.trim().eq_ignore_ascii_case("true") && self.optional(user).is_none() =>
+            {
+                let reason = format!("anonymous clients have no user to log in as; set {user}");
+                Err(invalid(key, value, reason))
+            }
+            _ => Ok(()),
+        }
     }
 
     /// Millrace's names come first. Kafka's controller listener is the peer listener.

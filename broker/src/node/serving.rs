@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use broker_admin as admin;
 use broker_auth::{Listeners, Security};
+use broker_config::listener::QueueProtocol;
 use broker_coordinator::{self as coordinator, Coordinators};
 use broker_kafka as kafka;
 use broker_management as management;
@@ -250,7 +251,7 @@ impl Serving {
             stop: stop.clone(),
         });
         fronts.spawn(gate.before(broker_amqp::serve(
-            sockets.take(Listener::Amqp, &listeners),
+            sockets.take_queue_protocol(QueueProtocol::Amqp, &listeners),
             Arc::clone(&amqp),
             stop.clone(),
         )));

@@ -2,7 +2,7 @@
 //! found while nothing is changed yet.
 
 use broker_auth::{Bound, Listeners};
-use broker_config::listener::NamedEndpoint;
+use broker_config::listener::{NamedEndpoint, QueueProtocol};
 use broker_net::{self as net, BindError};
 use machine::metadata::image::{Endpoint, Listener};
 use tokio::net::TcpListener;
@@ -28,18 +28,30 @@ impl Sockets {
     }
 
     /// The port that the listener with this name got.
-    fn port(&self, name: &str) -> Option<u16> {
+    pub fn port(&self, name: &str) -> Option<u16> {
         let (_, bound) = self.0.iter().find(|(endpoint, _)| endpoint.name == name)?;
         Some(bound.first()?.local_addr().ok()?.port())
     }
 
-    /// The sockets of every listener of one kind.
+    /// The sockets of every listener of one kind, without those for MQTT and STOMP.
     pub(super) fn take(&mut self, kind: Listener, listeners: &Listeners) -> Vec<Bound> {
+        self.take_of((kind, QueueProtocol::Amqp), listeners)
+    }
+
+    /// The sockets of every listener for one protocol, over TCP or WebSockets.
+    pub(super) fn take_queue_protocol(
+        &mut self,
+        protocol: QueueProtocol,
+        listeners: &Listeners,
+    ) -> Vec<Bound> {
+        self.take_of((Listener::Amqp, protocol), listeners)
+    }
+
+    fn take_of(&mut self, wanted: (Listener, QueueProtocol), listeners: &Listeners) -> Vec<Bound> {
         let mut taken = Vec::new();
-        for (endpoint, sockets) in self
-            .0
-            .extract_if(.., |(endpoint, _)| endpoint.listener == kind)
-        {
+        for (endpoint, sockets) in self.0.extract_if(.., |(endpoint, _)| {
+            (endpoint.listener, endpoint.queue_protocol) == wanted
+        }) {
             let listener = listeners.named(&endpoint.name);
             taken.extend(
                 sockets
@@ -69,12 +81,14 @@ impl Sockets {
     }
 }
 
-/// A registration has the first endpoint of each kind. No client is sent to the management API or the registry.
+/// A registration has the first endpoint of each kind. No client is sent to the management API, the registry,
+/// MQTT or STOMP.
 pub(super) fn registered(advertised: &[NamedEndpoint]) -> Vec<Endpoint> {
     let mut endpoints: Vec<Endpoint> = Vec::new();
     for named in advertised
         .iter()
         .filter(|named| !matches!(named.listener, Listener::Management | Listener::Registry))
+        .filter(|named| named.plugin().is_none())
     {
         if endpoints
             .iter()
@@ -88,4 +102,19 @@ pub(super) fn registered(advertised: &[NamedEndpoint]) -> Vec<Endpoint> {
         }
     }
     endpoints
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn mqtt_and_stomp_are_not_registered_as_amqp() {
+        let text = "node.id=1\ncluster.id=c\nlog.dirs=/d\ncontroller.quorum.voters=1@a:4\n\
+            listeners=MQTT://a:1,STOMP_WS://a:2,AMQP://a:3,PEER://a:4";
+        let config = broker_config::Config::parse(text, &[]).unwrap();
+        let endpoints = registered(&config.advertised).into_iter();
+        let ports = Vec::from_iter(endpoints.map(|endpoint| (endpoint.listener, endpoint.port)));
+        assert_eq!(ports, [(Listener::Amqp, 3), (Listener::Peer, 4)]);
+    }
 }

@@ -96,6 +96,7 @@ impl Definition {
             .check(value)
             .and_then(|()| self.rule.check(value))
             .and_then(|()| super::allow::check(self.name, value))
+            .and_then(|()| super::form::check(self.name, value))
             .map_err(|reason| {
                 let (value, reason) = match self.rule {
                     Rule::ThrottledReplicas => {

@@ -333,3 +333,24 @@ fn a_listeners_own_key_for_scopes_or_groups_is_obeyed_or_refused() {
         );
     }
 }
+
+#[test]
+fn mqtt_and_stomp_listeners_are_secured_as_amqp_listeners_are() {
+    let more = "ssl.keystore.location=/k|ssl.truststore.location=/ca|listener.name.mqtts.ssl.client.auth=required\
+        |sasl.oauthbearer.jwks.endpoint.url=file:///keys|sasl.oauthbearer.expected.audience=a|sasl.oauthbearer.expected.issuer=i\
+        |authorizer.class.name=StandardAuthorizer|millrace.proxy.listeners=STOMP_WSS|millrace.proxy.sources=10.0.0.0/8";
+    let settings = read("MQTTS STOMP_WSS AMQP", more).unwrap();
+    let [_, mqtt, stomp, amqp] = &settings.listeners[..] else {
+        panic!("four listeners");
+    };
+    let client_auth = |own: &ListenerSettings| own.tls.as_ref().unwrap().client_auth;
+    assert_eq!(client_auth(mqtt), ClientAuth::Required);
+    assert_eq!(client_auth(stomp), ClientAuth::None);
+    assert!(mqtt.proxies.is_empty() && !stomp.proxies.is_empty());
+    for own in [mqtt, stomp] {
+        assert!(own.oauth.is_some() && own.checks_acls && !own.is_first);
+    }
+    assert!(amqp.is_first);
+    let refusal = read("MQTT_WSS", "").unwrap_err();
+    assert!(refusal.contains("has TLS and no certificate"), "{refusal}");
+}
