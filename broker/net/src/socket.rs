@@ -1,4 +1,10 @@
 //! The socket of a connection and its input buffer.
+//!
+//! After [`Socket::upgrade`] the same methods read and write the payloads of a WebSocket.
+
+mod decoder;
+mod upgrade;
+mod websocket;
 
 use std::cell::RefCell;
 use std::io;
@@ -9,6 +15,9 @@ use tokio::io::AsyncWriteExt as _;
 use tokio::time::timeout;
 
 use super::{Reader, Stream, Writer};
+pub use upgrade::Service;
+pub use websocket::Messages;
+use websocket::WebSocket;
 
 /// How long a client has to take the last output of a connection that it has closed.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -31,7 +40,15 @@ thread_local! {
 pub struct Socket {
     reader: Reader,
     writer: Writer,
+    websocket: Option<Box<WebSocket>>,
     pub input: BytesMut,
+}
+
+/// A socket that has become a WebSocket.
+pub struct Upgraded {
+    pub socket: Socket,
+    /// A page of a site that is not listed has opened it. The browser shows its client certificate for any page.
+    pub is_cross_site: bool,
 }
 
 /// Does the other side still send?
@@ -48,11 +65,52 @@ impl Socket {
         Self {
             reader: stream.reader,
             writer: stream.writer,
+            websocket: None,
             input: BytesMut::new(),
         }
     }
 
+    /// Answers the HTTP request for a WebSocket. An empty list of `origins` admits every page. The caller sets the deadline.
+    ///
+    /// # Errors
+    /// The client left, or it was refused with an HTTP error.
+    pub async fn upgrade(mut self, service: &Service, origins: &[String]) -> io::Result<Upgraded> {
+        let accepted = loop {
+            self.readable().await?;
+            if self.try_read_little()? == Read::End {
+                return Err(io::ErrorKind::UnexpectedEof.into());
+            }
+            match upgrade::answer(&self.input, service, origins) {
+                Ok(Some(accepted)) => break accepted,
+                Ok(None) => {}
+                Err(refusal) => {
+                    self.finish(refusal.response().as_str().into()).await;
+                    return Err(io::Error::new(io::ErrorKind::InvalidInput, refusal.reason));
+                }
+            }
+        };
+        self.input = BytesMut::new();
+        self.write_all(&mut accepted.response.as_str().into())
+            .await?;
+        self.websocket = Some(Box::new(WebSocket::new(service.takes_text)));
+        Ok(Upgraded {
+            socket: self,
+            is_cross_site: accepted.is_cross_site,
+        })
+    }
+
+    pub fn is_websocket(&self) -> bool {
+        self.websocket.is_some()
+    }
+
     pub async fn readable(&self) -> io::Result<()> {
+        if let Some(websocket) = &self.websocket {
+            if websocket.has_ended() {
+                return Ok(());
+            }
+            // Control frames and empty frames count towards no limit of a front. A flood of them must not hold the thread.
+            tokio::task::coop::consume_budget().await;
+        }
         self.reader.readable().await
     }
 
@@ -62,12 +120,20 @@ impl Socket {
     }
 
     pub async fn writable(&self) -> io::Result<()> {
-        self.writer.writable().await
+        self.writer.writable().await?;
+        match &self.websocket {
+            Some(websocket) => websocket.flush(&self.writer),
+            None => Ok(()),
+        }
     }
 
-    /// TLS holds output that the socket has not taken; [`Self::writable`] sends it.
+    /// TLS or the WebSocket holds output that the socket has not taken; [`Self::writable`] sends it.
     pub fn has_unsent(&self) -> bool {
-        self.writer.has_unsent()
+        self.writer.has_unsent() || self.holds_frames()
+    }
+
+    fn holds_frames(&self) -> bool {
+        self.websocket.as_deref().is_some_and(WebSocket::has_unsent)
     }
 
     /// Appends what is there to the input. Never waits.
@@ -83,6 +149,13 @@ impl Socket {
     fn try_read_at_most(&mut self, bytes: usize) -> io::Result<Read> {
         SCRATCH.with_borrow_mut(|scratch| {
             let scratch = scratch.get_mut(..bytes).unwrap_or_default();
+            if let Some(websocket) = &mut self.websocket {
+                let halves = (&self.reader, &self.writer);
+                return match websocket.read(halves, scratch, &mut self.input) {
+                    Err(error) if error.kind() == io::ErrorKind::WouldBlock => Ok(Read::Nothing),
+                    read => read,
+                };
+            }
             match self.reader.try_read(scratch) {
                 Ok(0) => Ok(Read::End),
                 Ok(len) => {
@@ -107,6 +180,9 @@ impl Socket {
 
     /// Writes as much of `output` as the socket takes. Never waits; `true` if anything went out.
     pub fn try_write(&mut self, output: &mut BytesMut) -> io::Result<bool> {
+        if let Some(websocket) = &mut self.websocket {
+            return websocket.write(&self.writer, output, &mut Messages::default());
+        }
         let mut wrote = false;
         while !output.is_empty() {
             match self.writer.try_write(output) {
@@ -123,11 +199,36 @@ impl Socket {
         Ok(wrote)
     }
 
+    /// As [`Self::try_write`]. A WebSocket sends each of `messages` as one frame.
+    pub fn try_write_messages(
+        &mut self,
+        output: &mut BytesMut,
+        messages: &mut Messages,
+    ) -> io::Result<bool> {
+        match &mut self.websocket {
+            Some(websocket) => websocket.write(&self.writer, output, messages),
+            None => {
+                messages.clear();
+                self.try_write(output)
+            }
+        }
+    }
+
     /// Waits until all of `output` is written.
     pub async fn write_all(&mut self, output: &mut BytesMut) -> io::Result<()> {
-        while !output.is_empty() {
-            self.try_write(output)?;
-            if !output.is_empty() {
+        self.write_all_messages(output, &mut Messages::default())
+            .await
+    }
+
+    /// As [`Self::write_all`]. A WebSocket sends each of `messages` as one frame.
+    pub async fn write_all_messages(
+        &mut self,
+        output: &mut BytesMut,
+        messages: &mut Messages,
+    ) -> io::Result<()> {
+        while !output.is_empty() || self.holds_frames() {
+            self.try_write_messages(output, messages)?;
+            if !output.is_empty() || self.holds_frames() {
                 self.writable().await?;
             }
         }
@@ -139,6 +240,12 @@ impl Socket {
     pub async fn finish(mut self, mut output: BytesMut) {
         let drain = async {
             self.write_all(&mut output).await?;
+            if let Some(websocket) = &mut self.websocket {
+                websocket.close();
+                self.write_all(&mut output).await?;
+                // What still comes is read away undecoded.
+                self.websocket = None;
+            }
             self.writer.shutdown().await?;
             self.discard_input().await
         };
@@ -174,3 +281,6 @@ impl Socket {
         }
     }
 }
+
+#[cfg(test)]
+mod tests;

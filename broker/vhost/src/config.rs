@@ -61,6 +61,8 @@ pub struct Config {
     /// `millrace.amqp.anonymous.login.user` and `millrace.amqp.anonymous.login.password`: the login of clients that
     /// choose the mechanism ANONYMOUS. It is checked like any other.
     pub anonymous: Option<Credentials>,
+    /// `millrace.websocket.allowed.origins`: the sites whose pages may open a WebSocket. Empty: all.
+    pub websocket_origins: Vec<String>,
     /// `default.replication.factor`: of the topics that stream queues make.
     pub replication_factor: i16,
     /// `millrace.amqp.product` and `millrace.amqp.version`: what clients read in the server properties
@@ -94,6 +96,7 @@ impl Default for Config {
             consumer_timeout_ms: None,
             default_queue_type: None,
             anonymous: None,
+            websocket_origins: Vec::new(),
             replication_factor: 1,
             product: wire.product,
             version: wire.version,
@@ -167,6 +170,11 @@ impl Config {
                 .map(|kind| kind.trim().to_owned())
                 .filter(|kind| kind != "classic"),
             anonymous: anonymous(broker),
+            websocket_origins: text("millrace.websocket.allowed.origins", String::new())
+                .split(',')
+                .map(|origin| origin.trim().to_owned())
+                .filter(|origin| !origin.is_empty())
+                .collect(),
             replication_factor: declared.replication_factor,
             product: text("millrace.amqp.product", own.product),
             version: text("millrace.amqp.version", own.version),

@@ -1,9 +1,12 @@
 //! Accepts the connections of a front.
 
+use std::io;
+use std::net::SocketAddr;
 use std::sync::Arc;
 
 use broker_auth::{Bound, Origin};
-use broker_net::{self as net, Bounds, Connections, PendingLogin};
+use broker_net::socket::{Service, Socket};
+use broker_net::{self as net, Bounds, Certificate, Connections, PendingLogin};
 use futures::future::{BoxFuture, join_all};
 use tokio::net::TcpStream;
 use tokio_util::sync::CancellationToken;
@@ -18,6 +21,55 @@ pub struct Accepted {
     pub pending: Option<PendingLogin>,
     /// Cancelled when the broker stops, or closes its door to clients.
     pub stop: CancellationToken,
+}
+
+/// A connection that is ready for the first bytes of its protocol.
+pub struct Opened {
+    pub socket: Socket,
+    pub local: SocketAddr,
+    /// The client's verified certificate, if it may serve as a login.
+    pub certificate: Option<Certificate>,
+}
+
+/// [`open_service`] for a protocol that needs binary frames and one of `subprotocols`.
+pub fn open<'a>(
+    front: &'a Front,
+    socket: TcpStream,
+    origin: &'a Origin,
+    subprotocols: &'static [&'static str],
+) -> BoxFuture<'a, io::Result<Opened>> {
+    let service = Service {
+        subprotocols,
+        needs_subprotocol: true,
+        takes_text: false,
+    };
+    open_service(front, socket, origin, service)
+}
+
+/// Runs the TLS handshake and the WebSocket upgrade, if the listener has them. The caller sets the deadline.
+pub fn open_service<'a>(
+    front: &'a Front,
+    socket: TcpStream,
+    origin: &'a Origin,
+    service: Service,
+) -> BoxFuture<'a, io::Result<Opened>> {
+    Box::pin(async move {
+        let stream = (origin.listener.transport.open(socket).await)
+            .inspect_err(|error| front.security.handshake_failed(origin, error))?;
+        let (local, mut certificate) = (stream.local, stream.certificate());
+        let mut socket = Socket::new(stream);
+        if origin.listener.is_websocket {
+            let origins = &front.config.websocket_origins;
+            let upgraded = socket.upgrade(&service, origins).await?;
+            socket = upgraded.socket;
+            certificate = certificate.filter(|_| !upgraded.is_cross_site);
+        }
+        Ok(Opened {
+            socket,
+            local,
+            certificate,
+        })
+    })
 }
 
 /// Accepts until `stop`, and returns when every connection has ended. `bounds` count over all `listeners`.
