@@ -13,6 +13,7 @@ mod backlog;
 pub mod config;
 mod consumers;
 mod conversion;
+mod credit;
 mod delayed;
 mod disuse;
 mod front;
@@ -36,6 +37,7 @@ use serde::{Deserialize, Serialize};
 
 pub use config::{Config, InvalidArgument, Kind, MAX_PARKED, NACK_COUNTS, Overflow};
 use consumers::{Consumer, Consumers, Taken};
+pub use credit::{Ask, Balance, Credit, Grant};
 use delayed::Delayed;
 use disuse::Disuse;
 use groups::Groups;
@@ -138,6 +140,18 @@ pub enum Effect {
         consumer: ConsumerKey,
         after_ms: u64,
     },
+    /// The answer to a grant of link credit.
+    Balance {
+        consumer: ConsumerKey,
+        balance: Balance,
+    },
+    /// Whether a consumer with link credit is the single active one. It may be said again without a change.
+    Activity {
+        consumer: ConsumerKey,
+        is_active: bool,
+    },
+    /// The effects behind this one take the [`Machine::recount`] of that epoch into account.
+    Recounted { consumer: ConsumerKey, epoch: u32 },
     /// An auto-delete queue lost its last consumer, or `x-expires` has run out: delete it. Said again
     /// after a while if it is still there and unused.
     Unused,
@@ -433,6 +447,16 @@ impl Machine {
         attach: Attach,
         effects: &mut Vec<Effect>,
     ) -> Result<(), ExclusiveInUse> {
+        self.admit(now_ms, Consumer::new(attach), effects)
+    }
+
+    fn admit(
+        &mut self,
+        now_ms: i64,
+        consumer: Consumer,
+        effects: &mut Vec<Effect>,
+    ) -> Result<(), ExclusiveInUse> {
+        let attach = consumer.attach;
         let is_as_classic = self.config.kind == Kind::Classic || self.config.was_classic;
         if self.consumers.is_consuming(attach.key) {
             // Told again, perhaps with another prefetch.
@@ -444,7 +468,7 @@ impl Machine {
             return Err(ExclusiveInUse);
         }
         self.disuse.attached(now_ms);
-        self.consumers.attach(Consumer::new(attach), !is_as_classic);
+        self.consumers.attach(consumer, !is_as_classic);
         self.advance(now_ms, effects);
         Ok(())
     }
@@ -570,6 +594,34 @@ impl Machine {
         self.advance(now_ms, effects);
     }
 
+    /// Whether `key` has that delivery and has not settled it.
+    pub fn holds(&self, key: ConsumerKey, position: u64) -> bool {
+        self.consumers.holds(key, position)
+    }
+
+    /// Settles with [`Outcome::Fail`] or [`Outcome::Requeue`]. A quorum queue delivers the message again at `due_ms`,
+    /// whatever its own retry delay is.
+    pub fn retry_at(
+        &mut self,
+        now_ms: i64,
+        key: ConsumerKey,
+        position: u64,
+        failed: bool,
+        due_ms: i64,
+        effects: &mut Vec<Effect>,
+    ) {
+        if let Some(message) = self.consumers.release(key, position) {
+            let how = if failed {
+                Return::Failed
+            } else {
+                Return::Requeued
+            };
+            self.put_back_until(now_ms, message, how, Some(due_ms), effects);
+        }
+        self.consumers.settled(key);
+        self.advance(now_ms, effects);
+    }
+
     /// `count` deliveries of a windowed consumer have reached its socket.
     pub fn written(
         &mut self,
@@ -659,11 +711,16 @@ impl Machine {
         self.say_if_unused(now_ms, effects);
     }
 
-    fn put_back(
+    fn put_back(&mut self, now_ms: i64, message: Message, how: Return, effects: &mut Vec<Effect>) {
+        self.put_back_until(now_ms, message, how, None, effects);
+    }
+
+    fn put_back_until(
         &mut self,
         now_ms: i64,
         mut message: Message,
         how: Return,
+        due_ms: Option<i64>,
         effects: &mut Vec<Effect>,
     ) {
         message.redelivered = true;
@@ -684,7 +741,10 @@ impl Machine {
         }
         let is_retried = !matches!(how, Return::Undelivered | Return::Unreachable);
         let retry = self.config.retry.filter(|_| is_retried);
-        let delay_ms = retry.and_then(|retry| retry.delay_ms(&message, failed));
+        let delay_ms = match due_ms {
+            Some(due_ms) => (due_ms > now_ms).then(|| due_ms.abs_diff(now_ms)),
+            None => retry.and_then(|retry| retry.delay_ms(&message, failed)),
+        };
         match (self.config.delivery_limit, delay_ms) {
             (Some(limit), _) if message.delivery_count > limit => {
                 self.give_up(now_ms, message, Reason::DeliveryLimit, effects);
@@ -749,6 +809,7 @@ impl Machine {
     /// As [`Self::advance`], while the message at position `arriving` is being enqueued.
     fn advance_with(&mut self, arriving: Option<u64>, now_ms: i64, effects: &mut Vec<Effect>) {
         self.release_due(now_ms);
+        self.consumers.tell_activity(effects);
         while !self.ready.is_empty() {
             self.expire_but(arriving, now_ms, effects);
             let Some(consumer) = self.consumers.next() else {
@@ -768,6 +829,10 @@ impl Machine {
         }
         self.expire(now_ms, effects);
         self.trim(effects);
+        if self.consumers.has_askers() {
+            let (has_next, available) = (!self.ready.is_empty(), self.ready_len());
+            self.consumers.answer(has_next, available, effects);
+        }
     }
 }
 

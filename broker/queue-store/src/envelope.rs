@@ -7,7 +7,7 @@ use bytes::{BufMut, Bytes, BytesMut};
 pub use model::batch::AMQP_ENVELOPE as NAME;
 
 use crate::codec;
-use crate::message::{Message, Original};
+use crate::message::{ANNOTATIONS_BYTES_MAX, Message, Original, annotations_len};
 
 const VERSION: u8 = 1;
 /// Bytes of properties that a record may claim to have been published with: those of the largest frame.
@@ -33,6 +33,9 @@ pub fn decode(mut bytes: Bytes) -> Option<(Message, Properties)> {
     message
         .original
         .take_if(|of| of.metadata.len() > Original::BYTES_MAX);
+    message
+        .annotations
+        .take_if(|all| annotations_len(all) > ANNOTATIONS_BYTES_MAX);
     if let Some(deaths) = &mut message.deaths {
         Arc::make_mut(deaths).shorten();
     }
@@ -48,8 +51,9 @@ pub fn without_foreign_user_and_deaths(envelope: &[u8], user: Option<&str>) -> O
     let foreign = properties
         .user_id
         .take_if(|named| Some(named.as_str()) != user);
-    let original = message.original.take();
-    if message.deaths.take().is_none() && foreign.is_none() && original.is_none() {
+    let had_metadata = message.has_protocol_metadata();
+    message.drop_protocol_metadata();
+    if message.deaths.take().is_none() && foreign.is_none() && !had_metadata {
         return None;
     }
     message.properties = properties.to_bytes();

@@ -55,6 +55,22 @@ pub struct Message {
     pub stamp: Option<Arc<[u8]>>,
     /// `None` if it was published by AMQP 0-9-1, or if its properties say all.
     pub original: Option<Original>,
+    /// What consumers have added when they gave it back. Its headers have them too.
+    pub annotations: Option<Arc<Annotations>>,
+}
+
+/// AMQP 1.0 values by name, encoded. A front reads them as untrusted input, like an [`Original`].
+pub type Annotations = BTreeMap<String, Bytes>;
+
+/// The limit of the annotations of one message.
+pub const ANNOTATIONS_BYTES_MAX: usize = 16 << 10;
+
+/// Bytes of their names and values.
+pub fn annotations_len(annotations: &Annotations) -> usize {
+    let sizes = annotations
+        .iter()
+        .map(|(name, value)| name.len() + value.len());
+    sizes.sum()
 }
 
 /// The metadata of a message in the protocol of its publisher. Consumers of that protocol get it, and all others get the
@@ -130,6 +146,17 @@ impl Message {
             + deaths
             + self.stamp.as_ref().map_or(0, |stamp| stamp.len())
             + self.original_len()
+            + self.annotations.as_deref().map_or(0, annotations_len)
+    }
+
+    /// Whether it has an original or annotations. Brokers below level 10 can read neither.
+    pub fn has_protocol_metadata(&self) -> bool {
+        self.original.is_some() || self.annotations.is_some()
+    }
+
+    /// Leaves its properties as the only metadata.
+    pub fn drop_protocol_metadata(&mut self) {
+        (self.original, self.annotations) = (None, None);
     }
 
     /// Bytes of the metadata of its original.

@@ -21,7 +21,7 @@ pub use self::packer::Packer;
 pub use self::packer::Packs;
 use super::codec;
 pub use super::codec::message::Head;
-use super::message::Message;
+use super::message::{Annotations, Message};
 
 /// Messages of one pack, and about their bytes; a larger message is alone.
 pub const MESSAGES_MAX: usize = 64;
@@ -174,6 +174,16 @@ impl Packed {
     pub fn original(&self, protocol: u8) -> Option<&[u8]> {
         let (mut rest, _) = self.split();
         Head::read(&mut rest).ok()?.original(rest, protocol)
+    }
+
+    /// See [`Message::annotations`]. Reads one byte if there are none.
+    #[inline]
+    pub fn annotations(&self) -> Option<Arc<Annotations>> {
+        if !codec::message::is_annotated(self.encoded()) {
+            return None;
+        }
+        let mut envelope = Bytes::copy_from_slice(self.split().0);
+        codec::message::envelope(&mut envelope).ok()?.annotations
     }
 
     /// As [`Head::is_persistent`], without reading the rest.

@@ -1,6 +1,8 @@
 //! From requests to the machine's commands, the same for the hosts of classic and quorum queues.
 
-use machine::queue::{Arrival, Attach, Config, ConsumerKey, Effect, Got, Kind, Machine};
+use machine::queue::{
+    Arrival, Attach, Config, ConsumerKey, Effect, ExclusiveInUse, Got, Kind, Machine,
+};
 
 use super::message::limited_size;
 use super::outbox::Outbox;
@@ -45,8 +47,7 @@ pub(crate) fn apply(
     match op {
         Op::Publish { .. } | Op::Browse { .. } => Answer::Nothing,
         Op::Consume(resume, call) => {
-            let attach = attach(session, resume, window);
-            let reply = match machine.attach(now_ms, attach, effects) {
+            let reply = match attach(machine, session, resume, window, now_ms, effects) {
                 Ok(()) => Reply::Consuming,
                 Err(_) => Reply::ExclusiveInUse,
             };
@@ -54,6 +55,10 @@ pub(crate) fn apply(
         }
         Op::Resume(resume, held) => {
             let consumer = key(resume.consumer);
+            let credit = resume.credit.filter(|_| !resume.holding);
+            if let Some(credit) = credit {
+                machine.recount(consumer, credit, resume.token, effects);
+            }
             // A shard keeps two steps, because replicas of different releases must apply a command identically.
             if resume.holding && machine.config().kind == Kind::Classic {
                 machine.resume_cancelled(now_ms, consumer, held, effects);
@@ -62,15 +67,14 @@ pub(crate) fn apply(
                 machine.cancel(now_ms, consumer, effects);
             } else {
                 machine.resume(now_ms, consumer, held, effects);
-                let attach = attach(session, resume, window);
-                if machine.attach(now_ms, attach, effects).is_err() {
-                    effects.push(Effect::Cancelled {
-                        consumer: attach.key,
-                    });
+                if attach(machine, session, resume, window, now_ms, effects).is_err() {
+                    effects.push(Effect::Cancelled { consumer });
                 }
             }
             match resume.token {
                 0 => Answer::Nothing,
+                // The effect of the recount answers, behind the deliveries that wait for the disk.
+                _ if credit.is_some() => Answer::Nothing,
                 token => Answer::Resumed {
                     consumer: resume.consumer,
                     token,
@@ -90,13 +94,33 @@ pub(crate) fn apply(
             positions,
             outcome,
         } => {
-            let outcome = match outcome {
-                Outcome::Ack => machine::queue::Outcome::Ack,
-                Outcome::Requeue => machine::queue::Outcome::Requeue,
-                Outcome::Fail => machine::queue::Outcome::Fail,
-                Outcome::Reject => machine::queue::Outcome::Reject,
-            };
-            machine.settle(now_ms, key(*consumer), positions, outcome, effects);
+            machine.settle(
+                now_ms,
+                key(*consumer),
+                positions,
+                settled(*outcome),
+                effects,
+            );
+            Answer::Nothing
+        }
+        Op::Modify {
+            consumer,
+            position,
+            outcome,
+            modification,
+        } => {
+            let key = key(*consumer);
+            match (outcome, modification.retry_at_ms) {
+                (Outcome::Requeue | Outcome::Fail, Some(due_ms)) => {
+                    let failed = *outcome == Outcome::Fail;
+                    machine.retry_at(now_ms, key, *position, failed, due_ms, effects);
+                }
+                _ => machine.settle(now_ms, key, &[*position], settled(*outcome), effects),
+            }
+            Answer::Nothing
+        }
+        Op::Grant { consumer, grant } => {
+            machine.grant(now_ms, key(*consumer), *grant, effects);
             Answer::Nothing
         }
         Op::Written { consumer, count } => {
@@ -115,6 +139,50 @@ pub(crate) fn apply(
             Answer::Called(*call, Reply::Stats(stats(machine, now_ms)))
         }
     }
+}
+
+fn settled(outcome: Outcome) -> machine::queue::Outcome {
+    match outcome {
+        Outcome::Ack => machine::queue::Outcome::Ack,
+        Outcome::Requeue => machine::queue::Outcome::Requeue,
+        Outcome::Fail => machine::queue::Outcome::Fail,
+        Outcome::Reject => machine::queue::Outcome::Reject,
+    }
+}
+
+/// Passes on an effect that concerns a consumer with link credit.
+pub(crate) fn notify(effect: &Effect, outbox: &mut Outbox) {
+    let (key, response) = match *effect {
+        Effect::Balance {
+            consumer: key,
+            balance,
+        } => {
+            let consumer = key.number;
+            (key, Response::Balance { consumer, balance })
+        }
+        Effect::Activity {
+            consumer: key,
+            is_active,
+        } => {
+            let consumer = key.number;
+            (
+                key,
+                Response::Activity {
+                    consumer,
+                    is_active,
+                },
+            )
+        }
+        Effect::Recounted {
+            consumer: key,
+            epoch: token,
+        } => {
+            let consumer = key.number;
+            (key, Response::Resumed { consumer, token })
+        }
+        _ => return,
+    };
+    outbox.push(session_of(key), response);
 }
 
 pub(crate) fn timed_out(consumer: ConsumerKey, after_ms: u64) -> Response {
@@ -156,7 +224,11 @@ pub(crate) fn missing(session: SessionKey, op: &Op, deleted: bool, outbox: &mut 
                 by_client: false,
             },
         ),
-        Op::Leave { .. } | Op::Settle { .. } | Op::Written { .. } => {}
+        Op::Leave { .. }
+        | Op::Settle { .. }
+        | Op::Modify { .. }
+        | Op::Grant { .. }
+        | Op::Written { .. } => {}
     }
 }
 
@@ -177,8 +249,19 @@ pub(crate) fn stats(machine: &Machine, now_ms: i64) -> Stats {
     }
 }
 
-fn attach(session: SessionKey, resume: &Resume, window: Window) -> Attach {
-    Attach {
+fn attach(
+    machine: &mut Machine,
+    session: SessionKey,
+    resume: &Resume,
+    mut window: Window,
+    now_ms: i64,
+    effects: &mut Vec<Effect>,
+) -> Result<(), ExclusiveInUse> {
+    // No prefetch bounds the unwritten deliveries of such a consumer, so a shard gives it a window too.
+    if resume.credit.is_some() && window.deliveries == 0 {
+        window.deliveries = UNLIMITED_PREFETCH;
+    }
+    let attach = Attach {
         key: key_of(session, resume.consumer),
         exclusive: resume.exclusive,
         prefetch: resume.prefetch,
@@ -187,6 +270,10 @@ fn attach(session: SessionKey, resume: &Resume, window: Window) -> Attach {
         window_bytes: window.bytes,
         priority: resume.priority,
         timeout_ms: resume.timeout_ms,
+    };
+    match resume.credit {
+        Some(credit) => machine.attach_on_credit(now_ms, attach, credit, resume.token, effects),
+        None => machine.attach(now_ms, attach, effects),
     }
 }
 

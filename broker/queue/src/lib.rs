@@ -83,18 +83,20 @@ pub use metrics::{ExchangeCounts, Figures, Metrics, PublishCounts, PublishTally,
 pub use admission::Admission;
 pub use beginning::NotBegun;
 pub use broker_queue_store::message;
-pub use message::{Death, Deaths, Message, Reason};
+pub use machine::queue::Ask;
+pub use message::{ANNOTATIONS_BYTES_MAX, Death, Deaths, Message, Reason};
 pub use owner::Owner;
 pub use pack::{Head, Packed};
 pub use pressure::Shortage;
 pub use progress::Progress;
-pub use protocol::Stats;
+pub use protocol::{Refusal, Stats};
 pub(crate) use quorum::feeder::SOURCE_OFFSET;
 pub use rewind::RewindError;
 pub use salvage::SalvageError;
 pub use session::{
-    Attaching, Caller, ChannelId, Confirm, ConsumeError, ConsumeRequest, Consumer, Delivery, Event,
-    Events, Outcome, Receipt, Session,
+    Annotation, AnnotationsTooLarge, Attaching, Caller, ChannelId, Confirm, ConsumeError,
+    ConsumeRequest, Consumer, Delivery, Event, Events, Notice, Outcome, Receipt, Session,
+    UNSETTLED_MAX,
 };
 pub use threshold::Threshold;
 pub use traffic::{Counts, Rates};

@@ -31,7 +31,7 @@ use super::owner::Owners;
 use super::policies::Policies;
 use super::pressure::Pressure;
 use super::progress::Progress;
-use super::protocol::{Op, QueueId, Reply, Request, Response, SessionKey};
+use super::protocol::{LINKS_LEVEL, Op, QueueId, Refusal, Reply, Request, Response, SessionKey};
 use super::remote::Remote;
 use super::session::Shared;
 use super::store::capture::Pins;
@@ -279,6 +279,11 @@ impl Links {
     /// Whether hosts answer to a [`Resume`](super::protocol::Resume), wherever they are.
     pub(crate) fn is_at_level_4(&self) -> bool {
         self.image().level >= Level(4)
+    }
+
+    /// See [`LINKS_LEVEL`].
+    pub(crate) fn is_at_links_level(&self) -> bool {
+        self.image().level >= Level(LINKS_LEVEL)
     }
 
     /// Runs a task of this module, also from a driver's thread.
@@ -578,6 +583,7 @@ pub(crate) fn unavailable(requests: Vec<Request>) -> Vec<Response> {
             first, messages, ..
         } => Some(Response::Refused {
             publishes: messages.numbers(first).collect(),
+            by: Some((request.queue, Refusal::Unavailable)),
         }),
         Op::Consume(_, call)
         | Op::Get { call, .. }
@@ -592,7 +598,12 @@ pub(crate) fn unavailable(requests: Vec<Request>) -> Vec<Response> {
             consumer,
             by_client: true,
         }),
-        Op::Resume(..) | Op::Leave { .. } | Op::Settle { .. } | Op::Written { .. } => None,
+        Op::Resume(..)
+        | Op::Leave { .. }
+        | Op::Settle { .. }
+        | Op::Modify { .. }
+        | Op::Grant { .. }
+        | Op::Written { .. } => None,
     });
     answers.collect()
 }

@@ -6,7 +6,7 @@ use std::ops::Range;
 use machine::queue::ConsumerKey;
 
 use super::host;
-use super::protocol::{Delivered, Reply, Response, SessionKey};
+use super::protocol::{Delivered, QueueId, Refusal, Reply, Response, SessionKey};
 
 /// Responses of one wake-up, by session, neighbours merged.
 #[derive(Default)]
@@ -34,11 +34,24 @@ impl Outbox {
     }
 
     pub(crate) fn refuse_all(&mut self, session: SessionKey, more: Range<u64>) {
+        self.refuse_by(session, more, None);
+    }
+
+    pub(crate) fn refuse_by(
+        &mut self,
+        session: SessionKey,
+        more: Range<u64>,
+        by: Option<(QueueId, Refusal)>,
+    ) {
         let responses = self.by_session.entry(session).or_default();
         match responses.last_mut() {
-            Some(Response::Refused { publishes }) => publishes.extend(more),
+            Some(Response::Refused {
+                publishes,
+                by: last,
+            }) if *last == by => publishes.extend(more),
             _ => responses.push(Response::Refused {
                 publishes: more.collect(),
+                by,
             }),
         }
     }

@@ -7,12 +7,17 @@ pub(crate) mod response;
 use std::sync::Arc;
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
+use machine::queue::{Balance, Credit, Grant};
 use model::BrokerId;
 use serde::{Deserialize, Serialize};
 
 use super::codec::Malformed;
 use super::pack::{Pack, Packed};
 use super::shared_store::Copies;
+
+/// From this level on hosts know link credit, [`Op::Modify`], the reasons of refusals, and the originals and annotations
+/// of messages.
+pub(crate) const LINKS_LEVEL: i16 = 10;
 
 /// One connection, over all brokers and all restarts: each life of a broker numbers its own from a place that is
 /// drawn at random.
@@ -49,7 +54,7 @@ impl Op {
     pub(crate) fn names_deliveries(&self) -> bool {
         matches!(
             self,
-            Self::Settle { .. } | Self::Written { .. } | Self::Resume(..)
+            Self::Settle { .. } | Self::Modify { .. } | Self::Written { .. } | Self::Resume(..)
         )
     }
 }
@@ -80,6 +85,51 @@ pub struct Resume {
     pub timeout_ms: Option<u64>,
     /// Comes back with [`Response::Resumed`]; 0 where nobody asks, as before level 4 of the metadata.
     pub token: u32,
+    /// Of a consumer with link credit: what its session has counted, and the newest grant.
+    pub credit: Option<Credit>,
+}
+
+/// What a consumer changes in a message that it gives back.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Modification {
+    pub annotations: Vec<EncodedAnnotation>,
+    /// Milliseconds since 1970.
+    pub retry_at_ms: Option<i64>,
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub struct EncodedAnnotation {
+    pub name: String,
+    /// See [`super::message::Annotations`].
+    pub value: Bytes,
+    /// Properties that have only the header of that name. Empty if there is no such header.
+    pub header: Bytes,
+}
+
+impl EncodedAnnotation {
+    /// What it counts against the limit. The fixed part bounds the number of annotations.
+    pub(crate) fn size(&self) -> usize {
+        const FIXED_BYTES: usize = 64;
+        FIXED_BYTES + self.name.len() + self.value.len() + self.header.len()
+    }
+}
+
+/// Why a queue has not taken a publish.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Refusal {
+    /// It is at a limit.
+    MaxLen,
+    Unavailable,
+}
+
+impl Refusal {
+    /// As RabbitMQ names it.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::MaxLen => "maxlen",
+            Self::Unavailable => "unavailable",
+        }
+    }
 }
 
 /// How a delivery ends.
@@ -121,6 +171,18 @@ pub enum Op {
         positions: Vec<u64>,
         outcome: Outcome,
     },
+    /// A settlement that changes the message. Only for shards.
+    Modify {
+        consumer: u32,
+        position: u64,
+        outcome: Outcome,
+        modification: Box<Modification>,
+    },
+    /// Link credit. It is safe to repeat, and a resume makes up for its loss.
+    Grant {
+        consumer: u32,
+        grant: Grant,
+    },
     /// Deliveries written to the socket: opens the consumer's window.
     Written {
         consumer: u32,
@@ -159,6 +221,8 @@ pub enum Response {
     /// The queue refused these (`reject-publish`) or cannot be reached.
     Refused {
         publishes: Vec<u64>,
+        /// `None` below [`LINKS_LEVEL`], and where the queue is not known.
+        by: Option<(QueueId, Refusal)>,
     },
     Deliver {
         consumer: u32,
@@ -183,6 +247,16 @@ pub enum Response {
     Resumed {
         consumer: u32,
         token: u32,
+    },
+    /// The answer to a grant, behind the deliveries that it counts.
+    Balance {
+        consumer: u32,
+        balance: Balance,
+    },
+    /// Whether a consumer with link credit is the single active one.
+    Activity {
+        consumer: u32,
+        is_active: bool,
     },
 }
 

@@ -12,6 +12,7 @@
 //! that all members change their ways at the same entry.
 
 mod ahead;
+mod annotations;
 pub(crate) mod arriving;
 mod batch;
 mod bodies;
@@ -56,6 +57,7 @@ use machine::queue::{Kind, Machine, NEVER};
 use model::{BrokerId, ShardId};
 
 use self::ahead::Ahead;
+use self::annotations::Annotated;
 use self::bodies::Bodies;
 use self::body_log::{BodyLog, Shelving};
 use self::command::Command;
@@ -118,6 +120,8 @@ pub(crate) struct Shard {
     ledger_writers: Writers,
     /// What its log did not give back: nothing more may be answered.
     lost: Option<io::Error>,
+    /// The last annotations were dropped, and the log has said so.
+    lacks_room_for_annotations: bool,
 }
 
 /// What is replicated.
@@ -136,6 +140,7 @@ struct State {
     /// See [`hold`].
     is_held: bool,
     letters: Letters,
+    annotated: Annotated,
     retention: Retention,
     ledgers: Ledgers,
     /// The ledger of each queue that a consumer reads. It follows from the rest.
@@ -208,6 +213,7 @@ impl Shard {
             log: Arc::new(BodyLog::new(dir)),
             ahead: Ahead::default(),
             lost: None,
+            lacks_room_for_annotations: false,
             retainer: None,
             state: State::default(),
             leading: false,
@@ -330,7 +336,7 @@ impl Shard {
 
     /// Bodies that were read ahead are the first to go when memory is tight.
     fn count_memory(&mut self) {
-        let bodies = self.state.bodies.bytes();
+        let bodies = self.state.bodies.bytes() + self.state.annotated.bytes();
         self.memory.set(bodies + self.ahead.bytes());
         if self.links.budget().is_tight() {
             self.ahead.clear();

@@ -202,7 +202,12 @@ impl Remote {
     }
 
     /// Tells a session of another broker.
-    pub(crate) fn push(&self, session: SessionKey, responses: Vec<Response>) {
+    pub(crate) fn push(&self, session: SessionKey, mut responses: Vec<Response>) {
+        for response in &mut responses {
+            if let Response::Refused { by, .. } = response {
+                by.take_if(|_| !self.0.links.is_at_links_level());
+            }
+        }
         let broker = session.broker;
         let mut pushers = self.0.to_brokers.lock();
         let pusher = pushers.entry(broker).or_insert_with(|| {

@@ -5,9 +5,11 @@
 
 mod attached;
 mod calls;
+mod credit;
 mod drains;
 mod events;
 mod gathered;
+mod modifying;
 mod packing;
 mod publishes;
 mod reading;
@@ -34,11 +36,13 @@ use super::mailbox::Mailbox;
 use super::message::Message;
 use super::pack::{Head, Packed};
 pub use super::protocol::Outcome;
-use super::protocol::{Delivered, Op, Request, Response, Resume};
+use super::protocol::{Delivered, Op, Refusal, Request, Response, Resume};
 use attached::Attached;
 pub use calls::{Attaching, Caller};
+pub use credit::UNSETTLED_MAX;
 pub use events::Events;
 use gathered::Gathered;
+pub use modifying::{Annotation, AnnotationsTooLarge};
 use packing::Packing;
 use publishes::{Open, Publishes};
 pub(super) use shared::Shared;
@@ -132,6 +136,30 @@ pub enum Event {
         consumer: Consumer,
         after_ms: u64,
     },
+    /// Only for consumers with link credit, and after [`Session::explain_refusals`].
+    Notice { channel: ChannelId, notice: Notice },
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Notice {
+    /// The answer to an echo or a drain, behind the deliveries that came before it.
+    Credit {
+        consumer: Consumer,
+        /// The consumer's deliveries, and the credit that has lapsed in drains.
+        count: u64,
+        /// Ready messages. Of a stream, the offsets up to its end.
+        available: u64,
+        drained: bool,
+    },
+    /// Whether the consumer is the single active one of its queue: after the attach, and at each change.
+    Active { consumer: Consumer, is_active: bool },
+    /// The first refusal of a publish. It comes before the publish's [`Confirm`].
+    Refused {
+        seq: u64,
+        /// `None` if the publish had several queues, and none of them has named itself.
+        queue: Option<Arc<str>>,
+        reason: Refusal,
+    },
 }
 
 /// The sending half. Everything but `consume`, `get`, `purge`, `stats` and `capacity` returns at once.
@@ -157,6 +185,11 @@ pub struct Session {
     is_restoring: bool,
     /// Consumer that stands for the unacknowledged gets of a channel on a queue.
     getters: HashMap<(ChannelId, u64), Consumer>,
+    /// Consumers whose newest grant goes out with the next flush.
+    topped_up: Vec<Consumer>,
+    explains_refusals: bool,
+    /// Whether the session has seen that level, which is never lowered.
+    is_at_links_level: bool,
 }
 
 pub(super) fn open(links: Arc<Links>) -> (Session, Events) {
@@ -189,6 +222,9 @@ pub(super) fn open(links: Arc<Links>) -> (Session, Events) {
         requeues_count: false,
         is_restoring: false,
         getters: HashMap::new(),
+        topped_up: Vec::new(),
+        explains_refusals: false,
+        is_at_links_level: false,
     };
     let events = Events::new(shared, links);
     (session, events)
@@ -249,8 +285,15 @@ impl Session {
         seq: Option<u64>,
         routed: &[Arc<Queue>],
         later: Option<&Later>,
-        message: Message,
+        mut message: Message,
     ) {
+        // The message may come from a record, into which any producer can write them.
+        if message.has_protocol_metadata() && !self.is_at_links_level {
+            self.is_at_links_level = self.links.is_at_links_level();
+            if !self.is_at_links_level {
+                message.drop_protocol_metadata();
+            }
+        }
         let hosts = routed.len() + later.map_or(0, |later| later.queues.len());
         let publish = self.number(channel, seq, hosts);
         if let Some(later) = later {
@@ -317,6 +360,11 @@ impl Session {
     pub fn wait_at_most(&mut self, wait_max: Duration) {
         self.is_hurried = true;
         self.shared.publishes.lock().wait_at_most(wait_max);
+    }
+
+    /// Has each later refusal announced by a [`Notice::Refused`].
+    pub fn explain_refusals(&mut self) {
+        self.explains_refusals = true;
     }
 
     /// Waits until the bytes published and not yet taken by their queues are below the bound and the
@@ -439,6 +487,7 @@ impl Session {
 
     /// Sends what has gathered.
     pub fn flush(&mut self) {
+        self.gather_top_ups();
         self.open_publishes();
         self.seal();
         // An idle session keeps no buffer.

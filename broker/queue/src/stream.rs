@@ -12,6 +12,7 @@
 
 mod appends;
 mod consumer;
+mod credit;
 mod declaration;
 mod filter;
 mod lag;
@@ -36,10 +37,11 @@ use self::appends::{Appends, Parcel};
 use self::consumer::{Consumer, Order};
 use self::window::Window;
 use super::links::{Batch, Links, unavailable};
+use super::message::Message;
 use super::protocol::{Op, QueueId, Reply, Response, SessionKey, Stats};
 
 pub use declaration::{Defaults, Invalid, command, own_name as own_topic_name};
-pub use filter::Filter;
+pub use filter::{Filter, Predicate};
 pub use partitioner::murmur2;
 pub use provisional::is_provisional;
 pub(super) use reader::{Reader, first};
@@ -71,6 +73,20 @@ pub struct Selection {
     pub start: Start,
     /// `None`: every message.
     pub filter: Option<Filter>,
+    /// Asked about the messages that `filter` admits. Those that it refuses use no credit.
+    pub predicate: Option<Predicate>,
+}
+
+impl Selection {
+    fn takes_all(&self) -> bool {
+        self.filter.is_none() && self.predicate.is_none()
+    }
+
+    fn admits(&self, message: &Message) -> bool {
+        let (filter, predicate) = (self.filter.as_ref(), self.predicate.as_ref());
+        filter.is_none_or(|filter| filter.admits(&message.headers()))
+            && predicate.is_none_or(|predicate| predicate.admits(message))
+    }
 }
 
 /// Who consumes, and what.
@@ -78,6 +94,9 @@ pub(crate) struct Attach {
     pub(crate) session: SessionKey,
     pub(crate) consumer: u32,
     pub(crate) prefetch: u32,
+    pub(crate) no_ack: bool,
+    /// Whether it has link credit.
+    pub(crate) has_credit: bool,
     pub(crate) selection: Selection,
 }
 
@@ -124,6 +143,7 @@ impl Streams {
                 Op::Written { consumer, count } => {
                     self.order(session, consumer, Order::Written(count));
                 }
+                Op::Grant { consumer, grant } => self.order(session, consumer, Order::Grant(grant)),
                 Op::Cancel { consumer } => self.order(session, consumer, Order::Cancel),
                 Op::Leave { consumer } => drop(self.consumers.lock().remove(&(session, consumer))),
                 Op::Stats { call } | Op::Declared { call } => {
@@ -132,6 +152,7 @@ impl Streams {
                 // The front refuses these.
                 Op::Consume(..)
                 | Op::Resume(..)
+                | Op::Modify { .. }
                 | Op::Get { .. }
                 | Op::Purge { .. }
                 | Op::Browse { .. } => {
@@ -170,7 +191,10 @@ impl Streams {
         let bytes_max = self.links.config().consumer_unwritten_bytes_max;
         let window = Window::new(attach.prefetch, bytes_max);
         let (links, leaders) = (self.links.clone(), self.leaders.clone());
-        let consumer = Consumer::new(key, topic, window, told, links, leaders);
+        let mut consumer = Consumer::new(key, topic, window, told, links, leaders);
+        if attach.has_credit {
+            consumer.use_credit(attach.no_ack);
+        }
         let partitions = partitions(&image, topic);
         let consumers = self.consumers.clone();
         self.links.spawn(async move {

@@ -17,7 +17,7 @@ use model::{BrokerId, ShardId};
 use tokio::net::TcpListener;
 
 use super::{
-    ChannelId, Config, ConsumeRequest, Consumer, Delivery, Event, Events, Message, Metrics,
+    ChannelId, Config, ConsumeRequest, Consumer, Delivery, Event, Events, Message, Metrics, Notice,
     Outcome, Parts, Queues, Session,
 };
 pub(super) use broker_queue_store::testing::{message, text, transient};
@@ -276,6 +276,7 @@ impl Broker {
             deliveries: Vec::new(),
             cancelled: Vec::new(),
             late: Vec::new(),
+            notices: Vec::new(),
         }
     }
 }
@@ -291,6 +292,8 @@ pub(super) struct Client {
     pub(super) cancelled: Vec<(Consumer, bool)>,
     /// Consumers that have kept a delivery for too long.
     pub(super) late: Vec<Consumer>,
+    /// Each with the number of unsettled deliveries before it.
+    pub(super) notices: Vec<(usize, Notice)>,
 }
 
 impl Client {
@@ -338,6 +341,9 @@ impl Client {
                         ..
                     } => self.cancelled.push((consumer, by_client)),
                     Event::TimedOut { consumer, .. } => self.late.push(consumer),
+                    Event::Notice { notice, .. } => {
+                        self.notices.push((self.deliveries.len(), notice))
+                    }
                 }
             }
         }

@@ -196,6 +196,7 @@ pub fn route(
         deaths: None,
         stamp: None,
         original: None,
+        annotations: None,
     };
     checks::check(&client.front, &routed, &message)?;
     if !routed.histories.is_empty() && message.is_remembered() {

@@ -38,6 +38,7 @@ pub fn selection(request: &ConsumeRequest, arguments: &Table) -> Result<Option<S
     Ok(Some(Selection {
         start: Start::of(&arguments, STREAM_OFFSET, wall_ms())?,
         filter: Filter::of(&arguments),
+        predicate: None,
     }))
 }
 

@@ -26,6 +26,7 @@
 //! Level 10 also has `NO_REUSE`, the outcomes of retries in ledgers, retention that waits for dead letters, and failure policies without a topic.
 //! It converts classic queues into quorum queues, and has the requests of [`super::archive`] and [`super::restore`]. It tiers topics and streams.
 //! Level 10 also has the requests of [`super::link`]. From it on messages have an original, so MQTT, AMQP 1.0 and STOMP are served.
+//! Level 10 also has link credit, the reasons of refused publishes, and the annotations that consumers add to messages.
 //!
 //! A new cluster is at the newest level from its first broker on, as Kafka formats them.
 

@@ -3,9 +3,13 @@
 //! `waiting` has only those with credit, so a busy queue never scans the blocked ones. Within one
 //! priority they take turns.
 
+mod notices;
+
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use self::notices::Notices;
+use super::credit::Account;
 use super::ready::{Message, NEVER};
 use super::{Attach, ConsumerKey};
 use crate::ring::Ring;
@@ -30,6 +34,7 @@ pub(super) struct Consumers {
     awaited: usize,
     /// When those lose their places. `NEVER` without any, and until the converted queue opens.
     pub(super) awaited_until_ms: i64,
+    notices: Notices,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -47,6 +52,8 @@ pub(super) struct Consumer {
     waiting: bool,
     /// A consumer of the classic queue that has yet to attach to the converted one. It keeps its place, and gets nothing.
     pub(super) is_awaited: bool,
+    /// Of a consumer with link credit.
+    pub(super) account: Option<Account>,
 }
 
 /// A delivery that is not settled.
@@ -80,6 +87,7 @@ impl Consumer {
             window_used: 0,
             waiting: false,
             is_awaited: false,
+            account: None,
         }
     }
 
@@ -97,6 +105,7 @@ impl Consumer {
         let below = |max: u32, now: usize| max == 0 || now < max as usize;
         self.state == State::Consuming
             && !self.is_awaited
+            && self.account.as_ref().is_none_or(Account::has_credit)
             && below(self.attach.prefetch, self.taken.len())
             && below(self.attach.window, self.unwritten as usize)
             && (self.attach.window_bytes == 0 || self.window_used < self.attach.window_bytes)
@@ -105,6 +114,9 @@ impl Consumer {
     #[inline]
     fn count_in(&mut self, size: u32) {
         self.unwritten = self.unwritten.saturating_add(1);
+        if let Some(account) = &mut self.account {
+            account.credit.count = account.credit.count.saturating_add(1);
+        }
         if self.attach.window_bytes > 0 {
             self.window_used += u64::from(size);
             if self.attach.window > 0 {
@@ -147,6 +159,7 @@ impl Consumers {
             is_paused: false,
             awaited: 0,
             awaited_until_ms: NEVER,
+            notices: Notices::default(),
             timeout_ms: None,
         }
     }
@@ -231,6 +244,7 @@ impl Consumers {
             self.refresh(key);
             return;
         }
+        self.announce(key);
         match self.active.and_then(|active| self.by_key.get_mut(&active)) {
             None => self.succeed(),
             Some(active) if drains && priority > active.attach.priority => {
@@ -313,6 +327,11 @@ impl Consumers {
         consumer.count_released(taken.message.size);
         self.taken -= 1;
         Some(taken.message)
+    }
+
+    pub(super) fn holds(&self, key: ConsumerKey, position: u64) -> bool {
+        let consumer = self.by_key.get(&key);
+        consumer.is_some_and(|consumer| consumer.taken.get(position).is_some())
     }
 
     pub(super) fn is_consuming(&self, key: ConsumerKey) -> bool {
@@ -459,6 +478,9 @@ impl Consumers {
         let timeouts = [self.timeout_ms, consumer.timeout_ms(None)];
         self.timeout_ms = timeouts.into_iter().flatten().min();
         self.awaited += usize::from(consumer.is_awaited);
+        if consumer.account.is_some_and(|account| account.is_asking) {
+            self.notices.asking.insert(consumer.attach.key);
+        }
         self.by_key.insert(consumer.attach.key, consumer);
     }
 
@@ -482,6 +504,7 @@ impl Consumers {
     fn resign(&mut self, key: ConsumerKey) {
         if self.active == Some(key) {
             self.active = None;
+            self.announce(key);
             self.refresh(key);
             self.succeed();
         }
@@ -495,6 +518,7 @@ impl Consumers {
         let next = consuming.min_by_key(|c| (Reverse(c.attach.priority), c.order));
         self.active = next.map(|consumer| consumer.attach.key);
         if let Some(active) = self.active {
+            self.announce(active);
             self.refresh(active);
         }
     }

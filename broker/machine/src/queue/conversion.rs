@@ -98,6 +98,7 @@ impl Machine {
                     ..old.attach
                 });
                 (consumer.order, consumer.is_awaited) = (old.order, true);
+                consumer.account = old.account;
                 new.consumers.restore(consumer, is_active);
             }
         }

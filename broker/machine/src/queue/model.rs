@@ -319,7 +319,12 @@ fn said(effects: &[Effect]) -> Vec<String> {
             format!("{reason:?}").to_lowercase()
         )),
         Effect::Purged { positions } => Some(format!("purged {}", positions.len())),
-        Effect::Cancelled { .. } | Effect::TimedOut { .. } | Effect::Unused => None,
+        Effect::Cancelled { .. }
+        | Effect::TimedOut { .. }
+        | Effect::Unused
+        | Effect::Balance { .. }
+        | Effect::Activity { .. }
+        | Effect::Recounted { .. } => None,
     });
     said.collect()
 }

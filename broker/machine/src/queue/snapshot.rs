@@ -13,12 +13,14 @@
 //! deliveries, varint m, m x message)`.
 //! In [`Version::Packed`] `u8 3, varint m, varint size, bytes` stands for m of the n ready messages (`backlog::block`).
 //! Bit 2 of a consumer's flags says that a converted queue awaits it. With such a consumer, `i64 until` follows the consumers.
+//! Bit 3 says that it has link credit, which follows its timeout: `count, serial, limit, u8 ask, epoch, u8 asking` (level 10).
 //! Numbers are LEB128 varints; times zig-zag.
 
 use std::collections::VecDeque;
 
 use super::backlog::{Block, Stored};
 use super::consumers::{Consumer, State, Taken};
+use super::credit::{Account, Ask, Credit, Grant};
 use super::groups::Group;
 use super::parking::Key;
 use super::ready::{Message, Place, Ready};
@@ -286,9 +288,13 @@ fn put_consumer(
     put_key(out, consumer.attach.key);
     let timeout_ms = consumer.attach.timeout_ms;
     let flags = u8::from(consumer.attach.exclusive) | (u8::from(timeout_ms.is_some()) << 1);
+    let flags = flags | (u8::from(consumer.account.is_some()) << 3);
     out.push(flags | (u8::from(consumer.is_awaited) << 2));
     if let Some(timeout_ms) = timeout_ms {
         put(out, timeout_ms);
+    }
+    if let Some(account) = &consumer.account {
+        put_account(out, account);
     }
     put(out, u64::from(consumer.attach.prefetch));
     put(out, u64::from(consumer.attach.window));
@@ -318,6 +324,10 @@ fn take_consumer(version: Version, bytes: &mut &[u8]) -> Result<(Consumer, bool)
         0 => None,
         _ => Some(take(bytes)?),
     };
+    let account = match flags & 8 {
+        0 => None,
+        _ => Some(take_account(bytes)?),
+    };
     let mut consumer = Consumer::new(Attach {
         key,
         exclusive: flags & 1 != 0,
@@ -329,6 +339,7 @@ fn take_consumer(version: Version, bytes: &mut &[u8]) -> Result<(Consumer, bool)
         timeout_ms,
     });
     consumer.is_awaited = flags & 4 != 0;
+    consumer.account = account;
     consumer.state = match byte(bytes)? {
         0 => State::Consuming,
         1 => State::Draining,
@@ -350,6 +361,30 @@ fn take_consumer(version: Version, bytes: &mut &[u8]) -> Result<(Consumer, bool)
         consumer.taken.insert(taken.message.position, taken);
     }
     Ok((consumer, active))
+}
+
+fn put_account(out: &mut Vec<u8>, account: &Account) {
+    let Credit { count, grant } = account.credit;
+    for number in [count, grant.serial, grant.limit] {
+        put(out, number);
+    }
+    out.push(grant.ask.code());
+    put(out, u64::from(account.epoch));
+    out.push(u8::from(account.is_asking));
+}
+
+fn take_account(bytes: &mut &[u8]) -> Result<Account, Corrupt> {
+    let count = take(bytes)?;
+    let grant = Grant {
+        serial: take(bytes)?,
+        limit: take(bytes)?,
+        ask: Ask::of_code(byte(bytes)?).ok_or(Corrupt)?,
+    };
+    Ok(Account {
+        credit: Credit { count, grant },
+        epoch: take_u32(bytes)?,
+        is_asking: byte(bytes)? != 0,
+    })
 }
 
 fn put_key(out: &mut Vec<u8>, key: ConsumerKey) {

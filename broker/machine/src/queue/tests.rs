@@ -158,5 +158,21 @@ fn short(effect: &Effect) -> String {
         Effect::Cancelled { consumer } => format!("-{}", consumer.number),
         Effect::TimedOut { consumer, .. } => format!("-{}late", consumer.number),
         Effect::Unused => "unused".to_owned(),
+        Effect::Balance { consumer, balance } => {
+            let ask = if balance.drained { "drained" } else { "echo" };
+            format!(
+                "{}{ask}{}+{}",
+                consumer.number, balance.count, balance.available
+            )
+        }
+        Effect::Activity {
+            consumer,
+            is_active,
+        } => format!(
+            "{}{}",
+            consumer.number,
+            if *is_active { "on" } else { "off" }
+        ),
+        Effect::Recounted { consumer, .. } => format!("{}recounted", consumer.number),
     }
 }

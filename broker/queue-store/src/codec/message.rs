@@ -22,6 +22,7 @@ const BLIND_COPIES: u8 = 8;
 const STAMP: u8 = 16;
 /// Of level 10.
 const ORIGINAL: u8 = 32;
+const ANNOTATIONS: u8 = 64;
 
 /// The beginning of an envelope, and all of most: borrowed from where it is read.
 #[derive(Clone, Copy, Debug, Default)]
@@ -61,7 +62,8 @@ impl<'a> Head<'a> {
                 | flag(message.delay_ms.is_some(), DELAY)
                 | flag(message.blind_copies.is_some(), BLIND_COPIES)
                 | flag(message.stamp.is_some(), STAMP)
-                | flag(message.original.is_some(), ORIGINAL),
+                | flag(message.original.is_some(), ORIGINAL)
+                | flag(message.annotations.is_some(), ANNOTATIONS),
             exchange: message.exchange.as_bytes(),
             routing_key: message.routing_key.as_bytes(),
             properties: &message.properties,
@@ -167,6 +169,13 @@ pub fn put_envelope(out: &mut BytesMut, message: &Message) {
         out.put_u8(original.protocol);
         put_bytes(out, &original.metadata);
     }
+    if let Some(annotations) = &message.annotations {
+        put_uint(out, annotations.len() as u64);
+        for (name, value) in annotations.iter() {
+            put_bytes(out, name.as_bytes());
+            put_bytes(out, value);
+        }
+    }
 }
 
 fn put_texts(out: &mut BytesMut, texts: &[Arc<str>]) {
@@ -204,6 +213,12 @@ pub fn put_message(out: &mut BytesMut, message: &Message) {
 #[inline]
 pub fn is_persistent(input: &[u8]) -> bool {
     input.first().is_some_and(|flags| flags & PERSISTENT != 0)
+}
+
+/// Of the message that `input` begins with.
+#[inline]
+pub(crate) fn is_annotated(input: &[u8]) -> bool {
+    input.first().is_some_and(|flags| flags & ANNOTATIONS != 0)
 }
 
 /// Bytes of the envelope that `input` begins with: [`envelope`] can read them.
@@ -260,6 +275,10 @@ pub fn envelope(input: &mut Bytes) -> Result<Message, Malformed> {
     if flags & ORIGINAL != 0 {
         let (protocol, metadata) = (byte(input)?, bytes(input)?);
         message.original = Some(Original { protocol, metadata });
+    }
+    if flags & ANNOTATIONS != 0 {
+        let entries = (0..count(input)?).map(|_| Ok((text(input)?.to_string(), bytes(input)?)));
+        message.annotations = Some(Arc::new(entries.collect::<Result<_, Malformed>>()?));
     }
     Ok(message)
 }

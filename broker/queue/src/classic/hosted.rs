@@ -37,7 +37,7 @@ use crate::metrics::Labels;
 use crate::outbox::Outbox;
 use crate::pack::{Pack, Packed};
 use crate::policies;
-use crate::protocol::{Delivered, Op, Reply, Response, SessionKey};
+use crate::protocol::{Delivered, Op, Refusal, Reply, Response, SessionKey};
 use crate::shared_store::{self, Copies, Reference};
 use crate::store::{self, Store};
 use crate::sync::Unsynced;
@@ -166,7 +166,10 @@ impl Hosted {
             }
             Op::Publish {
                 first, messages, ..
-            } => outbox.refuse_all(session, messages.numbers(first)),
+            } => {
+                let by = Some((self.queue.id, Refusal::Unavailable));
+                outbox.refuse_by(session, messages.numbers(first), by);
+            }
             // What it has is not known yet.
             Op::Consume(_, call)
             | Op::Get { call, .. }
@@ -283,13 +286,14 @@ impl Hosted {
         outbox: &mut Outbox,
     ) {
         let position = self.store.next();
+        let full = Some((self.queue.id, Refusal::MaxLen));
         let arrival = host::arrival(position, &message, self.machine.config());
         if let Some(letters) = &self.letters
             && letters
                 .tally
                 .refuses(&self.queue, &self.machine, (&message, arrival.size), now_ms)
         {
-            return outbox.refuse(session, publish);
+            return outbox.refuse_by(session, publish..publish + 1, full);
         }
         let enqueued = self.machine.enqueue(now_ms, arrival, &mut self.effects);
         match enqueued {
@@ -316,7 +320,7 @@ impl Hosted {
                         size: arrival.size,
                     });
                 }
-                outbox.refuse(session, publish);
+                outbox.refuse_by(session, publish..publish + 1, full);
             }
         }
     }

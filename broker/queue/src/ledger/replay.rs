@@ -244,7 +244,13 @@ impl Replay<'_> {
                 bytes += next.0.memory_bytes();
                 Some(next)
             });
-            let (messages, part): (Vec<Message>, Vec<Event>) = part.unzip();
+            let (mut messages, part): (Vec<Message>, Vec<Event>) = part.unzip();
+            // Any producer of the topic can write them into a record.
+            if !self.ledger.queues.links.is_at_links_level() {
+                messages
+                    .iter_mut()
+                    .for_each(Message::drop_protocol_metadata);
+            }
             let request = Request::Replay {
                 is_dry_run: self.asked.dry_run,
             };

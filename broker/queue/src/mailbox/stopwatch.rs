@@ -30,7 +30,7 @@ impl Stopwatch {
     pub(super) fn hear(&self, response: &Response) {
         let (publishes, is_taken) = match response {
             Response::Confirmed { publishes } => (publishes, true),
-            Response::Refused { publishes } => (publishes, false),
+            Response::Refused { publishes, .. } => (publishes, false),
             _ => return,
         };
         let is_answered = |timed: &mut (u64, Instant)| publishes.last() >= Some(&timed.0);
@@ -57,7 +57,10 @@ mod tests {
         confirmed(vec![4]);
         assert_eq!(timed(), None);
         stopwatch.start(5);
-        stopwatch.hear(&Response::Refused { publishes: vec![5] });
+        stopwatch.hear(&Response::Refused {
+            publishes: vec![5],
+            by: None,
+        });
         assert_eq!(timed(), None);
     }
 }

@@ -1,12 +1,14 @@
 //! What sessions ask, as bytes.
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
+use machine::queue::{Ask, Credit, Grant};
 
 use crate::codec::{
-    Malformed, byte, count, message, positions, put_positions, put_uint, uint, uint32,
+    Malformed, byte, bytes, count, message, positions, put_bytes, put_positions, put_uint, uint,
+    uint32,
 };
 use crate::pack::Packer;
-use crate::protocol::{Op, Outcome, QueueId, Request, Resume};
+use crate::protocol::{EncodedAnnotation, Modification, Op, Outcome, QueueId, Request, Resume};
 
 const PUBLISH: u8 = 1;
 
@@ -71,13 +73,25 @@ fn put_request(out: &mut BytesMut, Request { queue, op }: &Request) {
         } => {
             out.put_u8(6);
             put_uint(out, u64::from(*consumer));
-            out.put_u8(match outcome {
-                Outcome::Ack => 0,
-                Outcome::Requeue => 1,
-                Outcome::Reject => 2,
-                Outcome::Fail => 3,
-            });
+            put_outcome(out, *outcome);
             put_positions(out, positions);
+        }
+        Op::Modify {
+            consumer,
+            position,
+            outcome,
+            modification,
+        } => {
+            out.put_u8(14);
+            put_uint(out, u64::from(*consumer));
+            put_uint(out, *position);
+            put_outcome(out, *outcome);
+            put_modification(out, modification);
+        }
+        Op::Grant { consumer, grant } => {
+            out.put_u8(13);
+            put_uint(out, u64::from(*consumer));
+            put_grant(out, grant);
         }
         Op::Written { consumer, count } => {
             out.put_u8(7);
@@ -122,7 +136,8 @@ fn put_resume(out: &mut BytesMut, attach: &Resume) {
             | (u8::from(attach.exclusive) << 1)
             | (u8::from(attach.holding) << 2)
             | (u8::from(attach.token > 0) << 3)
-            | (u8::from(attach.timeout_ms.is_some()) << 4),
+            | (u8::from(attach.timeout_ms.is_some()) << 4)
+            | (u8::from(attach.credit.is_some()) << 5),
     );
     put_uint(out, u64::from(attach.prefetch));
     out.put_i32(attach.priority);
@@ -131,6 +146,42 @@ fn put_resume(out: &mut BytesMut, attach: &Resume) {
     }
     if let Some(timeout_ms) = attach.timeout_ms {
         put_uint(out, timeout_ms);
+    }
+    if let Some(credit) = &attach.credit {
+        put_uint(out, credit.count);
+        put_grant(out, &credit.grant);
+    }
+}
+
+fn put_outcome(out: &mut BytesMut, outcome: Outcome) {
+    out.put_u8(match outcome {
+        Outcome::Ack => 0,
+        Outcome::Requeue => 1,
+        Outcome::Reject => 2,
+        Outcome::Fail => 3,
+    });
+}
+
+fn put_grant(out: &mut BytesMut, grant: &Grant) {
+    put_uint(out, grant.serial);
+    put_uint(out, grant.limit);
+    out.put_u8(grant.ask.code());
+}
+
+fn put_modification(out: &mut BytesMut, modification: &Modification) {
+    put_annotations(out, &modification.annotations);
+    out.put_u8(u8::from(modification.retry_at_ms.is_some()));
+    if let Some(retry_at_ms) = modification.retry_at_ms {
+        out.put_i64(retry_at_ms);
+    }
+}
+
+pub(crate) fn put_annotations(out: &mut BytesMut, annotations: &[EncodedAnnotation]) {
+    put_uint(out, annotations.len() as u64);
+    for annotation in annotations {
+        put_bytes(out, annotation.name.as_bytes());
+        put_bytes(out, &annotation.value);
+        put_bytes(out, &annotation.header);
     }
 }
 
@@ -206,13 +257,7 @@ fn op(kind: u8, input: &mut Bytes) -> Result<Op, Malformed> {
         },
         6 => Op::Settle {
             consumer: uint32(input)?,
-            outcome: match byte(input)? {
-                0 => Outcome::Ack,
-                1 => Outcome::Requeue,
-                2 => Outcome::Reject,
-                3 => Outcome::Fail,
-                _ => return Err(Malformed),
-            },
+            outcome: outcome(input)?,
             positions: positions(input)?,
         },
         7 => Op::Written {
@@ -232,8 +277,58 @@ fn op(kind: u8, input: &mut Bytes) -> Result<Op, Malformed> {
             skip: uint32(input)?,
             count: uint32(input)?,
         },
+        13 => Op::Grant {
+            consumer: uint32(input)?,
+            grant: grant(input)?,
+        },
+        14 => Op::Modify {
+            consumer: uint32(input)?,
+            position: uint(input)?,
+            outcome: outcome(input)?,
+            modification: Box::new(modification(input)?),
+        },
         _ => return Err(Malformed),
     })
+}
+
+fn outcome(input: &mut Bytes) -> Result<Outcome, Malformed> {
+    Ok(match byte(input)? {
+        0 => Outcome::Ack,
+        1 => Outcome::Requeue,
+        2 => Outcome::Reject,
+        3 => Outcome::Fail,
+        _ => return Err(Malformed),
+    })
+}
+
+fn grant(input: &mut Bytes) -> Result<Grant, Malformed> {
+    Ok(Grant {
+        serial: uint(input)?,
+        limit: uint(input)?,
+        ask: Ask::of_code(byte(input)?).ok_or(Malformed)?,
+    })
+}
+
+fn modification(input: &mut Bytes) -> Result<Modification, Malformed> {
+    Ok(Modification {
+        annotations: annotations(input)?,
+        retry_at_ms: match byte(input)? {
+            0 => None,
+            _ => Some(input.try_get_i64().map_err(|_| Malformed)?),
+        },
+    })
+}
+
+/// They are copied, because a shard keeps them and would keep the whole input with them.
+pub(crate) fn annotations(input: &mut Bytes) -> Result<Vec<EncodedAnnotation>, Malformed> {
+    let annotations = (0..count(input)?).map(|_| {
+        Ok(EncodedAnnotation {
+            name: String::from_utf8(bytes(input)?.to_vec()).map_err(|_| Malformed)?,
+            value: Bytes::copy_from_slice(&bytes(input)?),
+            header: Bytes::copy_from_slice(&bytes(input)?),
+        })
+    });
+    annotations.collect()
 }
 
 fn resume(input: &mut Bytes) -> Result<Resume, Malformed> {
@@ -253,6 +348,13 @@ fn resume(input: &mut Bytes) -> Result<Resume, Malformed> {
         timeout_ms: match flags & 16 {
             0 => None,
             _ => Some(uint(input)?),
+        },
+        credit: match flags & 32 {
+            0 => None,
+            _ => Some(Credit {
+                count: uint(input)?,
+                grant: grant(input)?,
+            }),
         },
     })
 }

@@ -1,12 +1,13 @@
 //! What hosts answer, as bytes.
 
 use bytes::{BufMut, Bytes, BytesMut};
+use machine::queue::Balance;
 
 use crate::codec::{
     Malformed, byte, count, message, positions, put_positions, put_uint, uint, uint32,
 };
 use crate::pack::Packs;
-use crate::protocol::{Delivered, Reply, Response, Stats};
+use crate::protocol::{Delivered, Refusal, Reply, Response, Stats};
 
 /// Bytes of a delivery beside its message, at most.
 const DELIVERY_BYTES: usize = 21;
@@ -19,9 +20,29 @@ pub(crate) fn put_responses(out: &mut BytesMut, responses: &[Response]) {
                 out.put_u8(1);
                 put_positions(out, publishes);
             }
-            Response::Refused { publishes } => {
-                out.put_u8(2);
+            Response::Refused { publishes, by } => {
+                out.put_u8(if by.is_some() { 8 } else { 2 });
                 put_positions(out, publishes);
+                if let Some((queue, refusal)) = by {
+                    put_uint(out, *queue);
+                    out.put_u8(u8::from(*refusal == Refusal::MaxLen));
+                }
+            }
+            Response::Balance { consumer, balance } => {
+                out.put_u8(9);
+                put_uint(out, u64::from(*consumer));
+                for number in [balance.serial, balance.count, balance.available] {
+                    put_uint(out, number);
+                }
+                out.put_u8(u8::from(balance.drained));
+            }
+            Response::Activity {
+                consumer,
+                is_active,
+            } => {
+                out.put_u8(10);
+                put_uint(out, u64::from(*consumer));
+                out.put_u8(u8::from(*is_active));
             }
             Response::Deliver {
                 consumer,
@@ -138,6 +159,24 @@ pub(crate) fn responses(input: &mut Bytes) -> Result<Vec<Response>, Malformed> {
             },
             2 => Response::Refused {
                 publishes: positions(input)?,
+                by: None,
+            },
+            8 => Response::Refused {
+                publishes: positions(input)?,
+                by: Some((uint(input)?, refusal(input)?)),
+            },
+            9 => Response::Balance {
+                consumer: uint32(input)?,
+                balance: Balance {
+                    serial: uint(input)?,
+                    count: uint(input)?,
+                    available: uint(input)?,
+                    drained: byte(input)? != 0,
+                },
+            },
+            10 => Response::Activity {
+                consumer: uint32(input)?,
+                is_active: byte(input)? != 0,
             },
             3 => {
                 let consumer = uint32(input)?;
@@ -168,6 +207,14 @@ pub(crate) fn responses(input: &mut Bytes) -> Result<Vec<Response>, Malformed> {
         });
     }
     Ok(responses)
+}
+
+fn refusal(input: &mut Bytes) -> Result<Refusal, Malformed> {
+    match byte(input)? {
+        0 => Ok(Refusal::Unavailable),
+        1 => Ok(Refusal::MaxLen),
+        _ => Err(Malformed),
+    }
 }
 
 fn deliveries(input: &mut Bytes, count: usize) -> Result<Vec<Delivered>, Malformed> {

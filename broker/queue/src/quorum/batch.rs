@@ -12,7 +12,9 @@ use crate::codec;
 use crate::host::{self, Answer, UNLIMITED_PREFETCH, Window};
 use crate::outbox::Outbox;
 use crate::pack::Packed;
-use crate::protocol::{Delivered, Op, QueueId, Reply, Response, Resume, SessionKey, response};
+use crate::protocol::{
+    Delivered, LINKS_LEVEL, Op, QueueId, Refusal, Reply, Response, Resume, SessionKey, response,
+};
 
 impl Shard {
     /// Answers with what each session hears; a batch that comes again, with what was answered then.
@@ -91,7 +93,7 @@ impl Shard {
                     if self.enqueue(id, &message, now_ms, &mut effects) {
                         answers.confirm(session, publish);
                     } else {
-                        answers.refuse(session, publish);
+                        answers.refuse_by(session, publish..publish + 1, self.refusal(id));
                     }
                     // Members may pack differently: the next must find the state as if it had come by itself.
                     let mut new = effects.iter().skip(before);
@@ -127,6 +129,16 @@ impl Shard {
             },
         }
         self.carry_effects(id, effects, now_ms);
+    }
+
+    /// Why the queue has not taken a message. The reply is in the replicated state, so the shard's level decides.
+    fn refusal(&self, id: QueueId) -> Option<(QueueId, Refusal)> {
+        let refusal = if self.awaits_topics(id) {
+            Refusal::Unavailable
+        } else {
+            Refusal::MaxLen
+        };
+        (self.state.level >= LINKS_LEVEL).then_some((id, refusal))
     }
 
     /// Whether the queue takes it.
@@ -187,6 +199,16 @@ impl Shard {
         now_ms: i64,
         effects: &mut Vec<Effect>,
     ) -> Answer {
+        if let Op::Modify {
+            consumer,
+            position,
+            modification,
+            ..
+        } = op
+        {
+            let consumer = host::key_of(session, *consumer);
+            self.annotate(id, consumer, *position, &modification.annotations);
+        }
         let Some(hosted) = self.state.queues.get_mut(&id) else {
             return Answer::Nothing;
         };
@@ -209,6 +231,17 @@ impl Shard {
         match op {
             Op::Consume(resume, call) => Op::Consume(self.held_to(resume), call),
             Op::Resume(resume, held) => Op::Resume(self.held_to(resume), held),
+            // Snapshots below level 4 have no delayed messages.
+            Op::Modify {
+                consumer,
+                position,
+                outcome,
+                ..
+            } if self.state.level < LEVEL_4 => Op::Settle {
+                consumer,
+                positions: vec![position],
+                outcome,
+            },
             other => other,
         }
     }

@@ -79,6 +79,11 @@ impl Shard {
                         self.outbox.push(host::session_of(consumer), timed_out);
                     }
                 }
+                Effect::Balance { .. } | Effect::Activity { .. } | Effect::Recounted { .. } => {
+                    if self.leading {
+                        host::notify(&effect, &mut self.outbox);
+                    }
+                }
                 Effect::Unused => {
                     if self.leading
                         && let Some(hosted) = self.state.queues.get(&id)
@@ -93,6 +98,7 @@ impl Shard {
     /// The shard has no more use for a message.
     pub(super) fn release(&mut self, position: u64) {
         self.state.bodies.remove(position);
+        self.state.annotated.remove(position);
         let recalled = &mut self.state.retention.recalled;
         if !recalled.is_empty() {
             recalled.remove(&position);
@@ -102,10 +108,10 @@ impl Shard {
     /// The body of a message that the shard has. Reads files when it has left memory.
     pub(super) fn body(&mut self, position: u64) -> Option<Packed> {
         if let Some(message) = self.state.bodies.get(position) {
-            return Some(message);
+            return Some(self.state.annotated.apply(position, message));
         }
         match self.ahead.take(&self.log, position) {
-            Ok(message) => Some(message),
+            Ok(message) => Some(self.state.annotated.apply(position, message)),
             Err(error) => {
                 self.lost.get_or_insert(error);
                 None

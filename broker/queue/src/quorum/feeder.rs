@@ -273,7 +273,13 @@ impl Feeder {
         fill.room.ok_or(Changed)
     }
 
-    async fn propose(&self, topic: TopicId, parts: Vec<Part>) -> Result<(), Changed> {
+    async fn propose(&self, topic: TopicId, mut parts: Vec<Part>) -> Result<(), Changed> {
+        // Any producer of the topic can write them into a record.
+        if !self.links.is_at_links_level() {
+            for (_, message) in parts.iter_mut().flat_map(|part| &mut part.messages) {
+                message.drop_protocol_metadata();
+            }
+        }
         let mut feed = Feed {
             queue: self.id,
             topic,

@@ -7,7 +7,8 @@
 //! ```text
 //! u8 3, bytes(next, origins, deleted queues, level, letters, how far topics have come in, if some have,
 //!             from level 5 on: always that, and what queues retain; bytes(ledgers), if there are any;
-//!             in a held shard: always those, and u8 1),
+//!             in a held shard: always those, and u8 1;
+//!             with annotations: always those, u8 held, and the annotations),
 //! n, n x (bytes(id, virtual host, name, arguments), bytes(machine)),
 //! 0, (position + 1, bytes(message)) ..., 0     with all bodies, for another broker
 //! or 1, reach                                  with those below `reach` in the log of bodies here
@@ -28,6 +29,7 @@ use model::{BrokerId, ShardId};
 use sha2::{Digest as _, Sha256};
 
 use self::input::Input;
+use super::annotations::Annotated;
 use super::body_log::reclaim::Needs;
 use super::body_log::{BodyLog, Shelving};
 use super::ledgers::{self, Stores};
@@ -78,6 +80,7 @@ impl Captured {
                 origins: state.origins.clone(),
                 removed: state.removed.clone(),
                 letters: state.letters.clone(),
+                annotated: state.annotated.clone(),
                 sources: state.sources.clone(),
                 retention: state.retention.clone(),
                 ledgers: state.ledgers.clone(),
@@ -250,11 +253,15 @@ fn write_state(state: &State, layout: Layout, to: &mut dyn Write) -> io::Result<
     if may_retain {
         state.retention.put(&mut out);
     }
-    if !state.ledgers.is_empty() || state.is_held {
+    let is_annotated = !state.annotated.is_empty();
+    if !state.ledgers.is_empty() || state.is_held || is_annotated {
         codec::put_bytes(&mut out, &call::encode(&state.ledgers));
     }
-    if state.is_held {
-        out.put_u8(1);
+    if state.is_held || is_annotated {
+        out.put_u8(u8::from(state.is_held));
+    }
+    if is_annotated {
+        state.annotated.put(&mut out);
     }
     let head = out.split();
     out.put_u8(3);
@@ -382,6 +389,9 @@ fn read_3(shard: ShardId, mut input: Input<'_>) -> io::Result<(State, Bodies<'_>
             .map_err(malformed)?;
     }
     state.is_held = head.first() == Some(&1);
+    if head.len() > 1 {
+        state.annotated = Annotated::parse(&mut head.slice(1..)).map_err(malformed)?;
+    }
     for _ in 0..input.uint()? {
         let mut description = input.bytes()?;
         let queue = parse_queue(shard, &mut description).map_err(malformed)?;

@@ -244,6 +244,7 @@ fn consume(consumer: u32, prefetch: u32) -> Op {
         priority: 0,
         token: 0,
         timeout_ms: None,
+        credit: None,
     };
     Op::Consume(resume, 1)
 }
@@ -548,7 +549,10 @@ async fn publish_to_a_queue_that_the_shard_never_had_is_refused() {
     let replies = apply(&mut shard, &entry(1, vec![batch(1, 1, vec![publish(1)])]));
     assert_eq!(
         responses(replies),
-        [Response::Refused { publishes: vec![1] }]
+        [Response::Refused {
+            publishes: vec![1],
+            by: None
+        }]
     );
 }
 

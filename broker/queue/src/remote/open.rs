@@ -94,7 +94,9 @@ impl Open {
     /// The home has answered. Takes out of `responses` what has had its answer already.
     pub(super) fn close(&mut self, session: u64, responses: &mut [Response]) {
         for response in responses {
-            if let Response::Confirmed { publishes } | Response::Refused { publishes } = response {
+            if let Response::Confirmed { publishes } | Response::Refused { publishes, .. } =
+                response
+            {
                 publishes.retain(|publish| self.count_answer((session, *publish)));
             }
         }

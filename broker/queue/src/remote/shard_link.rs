@@ -130,7 +130,7 @@ fn arrived(links: &Links, batches: &Batches) {
         let concerns = |request: &Request| {
             matches!(
                 request.op,
-                Op::Consume(..) | Op::Get { .. } | Op::Settle { .. }
+                Op::Consume(..) | Op::Get { .. } | Op::Settle { .. } | Op::Modify { .. }
             )
         };
         if requests.iter().any(concerns)

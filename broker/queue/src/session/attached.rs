@@ -8,6 +8,7 @@ use machine::ring::Ring;
 use model::BrokerId;
 
 use super::ChannelId;
+use super::credit::Link;
 use crate::Config;
 use crate::protocol::{Delivered, Op, Resume};
 
@@ -22,6 +23,7 @@ pub(super) struct Attached {
     pub(super) resume: Resume,
     pub(super) cancelled: bool,
     pub(super) untold: Untold,
+    pub(super) link: Link,
     /// Positions delivered and not settled.
     held: Ring<()>,
     /// Settled positions that the shard or the remote home has not received yet, in order. A resume lists them as held.
@@ -80,6 +82,7 @@ impl Attached {
             resume,
             cancelled: false,
             untold: Untold::default(),
+            link: Link::default(),
             held: Ring::default(),
             settling: VecDeque::new(),
             resumed_after_call: None,
@@ -220,6 +223,12 @@ impl Attached {
         matches!(self.host, Host::Only(host) if host != broker)
     }
 
+    /// As [`Self::admits`]; `None` is an answer to this broker itself. Sets `is_new` if the sender is a further host.
+    pub(super) fn hears(&mut self, from: Option<BrokerId>, is_new: &mut bool) -> bool {
+        *is_new |= from.is_some_and(|from| self.is_served_by_another(from));
+        from.is_none_or(|from| self.admits(from))
+    }
+
     /// Whether deliveries count that come from there now.
     pub(super) fn admits(&mut self, broker: BrokerId) -> bool {
         match self.host {
@@ -267,6 +276,7 @@ mod tests {
             priority: 0,
             token: 0,
             timeout_ms: None,
+            credit: None,
         };
         let queue = queue_of(ShardId(0), 1, Table::new());
         Attached::new(ChannelId(1), queue, resume, true)

@@ -7,6 +7,7 @@ use std::time::Duration;
 use broker_runtime::clock::timeout;
 use machine::metadata::feature::Level;
 use machine::metadata::image::{Queue, QueueKind};
+use machine::queue::Credit;
 use tokio::sync::oneshot;
 
 use super::{ChannelId, Consumer, Delivery, GETTER, Session, Shared, delivery};
@@ -51,6 +52,14 @@ impl Session {
     /// Begins to attach a consumer. Its deliveries may arrive in [`super::Events`] before the answer: a
     /// front sends consume-ok first.
     pub fn attach(&mut self, request: ConsumeRequest) -> Attaching {
+        self.attach_with(request, None)
+    }
+
+    pub(super) fn attach_with(
+        &mut self,
+        request: ConsumeRequest,
+        credit: Option<Credit>,
+    ) -> Attaching {
         let bound = self.links.config().consumer_unwritten_max;
         let resume = Resume {
             consumer: self.next_consumer + 1,
@@ -65,6 +74,7 @@ impl Session {
             priority: request.priority,
             token: 0,
             timeout_ms: request.timeout_ms.filter(|_| self.links.is_at_level_4()),
+            credit,
         };
         let consumer = self.enter(request.channel, &request.queue, resume);
         self.flush();
@@ -151,6 +161,7 @@ impl Session {
                     priority: 0,
                     token: 0,
                     timeout_ms: None,
+                    credit: None,
                 };
                 let consumer = self.enter(channel, queue, resume);
                 self.getters.insert((channel, queue.id), consumer);

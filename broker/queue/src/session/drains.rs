@@ -106,7 +106,9 @@ impl Drains {
         });
         for waiting in arrived {
             match waiting.response {
-                Response::Deliver { consumer, .. } => {
+                Response::Deliver { consumer, .. }
+                | Response::Balance { consumer, .. }
+                | Response::Activity { consumer, .. } => {
                     if let Some(paused) = self.paused.get_mut(&consumer) {
                         paused.held.push(waiting);
                         continue;

@@ -8,11 +8,12 @@ use broker_runtime::task::fair_select;
 use machine::metadata::image::Queue;
 
 use super::drains::Drains;
-use super::{Caller, Consumer, Event, Shared, delivery};
+use super::{Caller, Consumer, Event, Notice, Shared, delivery};
 use crate::budget::Share;
+use crate::host::UNLIMITED_PREFETCH;
 use crate::links::{Batch, Host, Links};
 use crate::mailbox::Waiting;
-use crate::protocol::{Delivered, Op, Outcome, Request, Response};
+use crate::protocol::{Delivered, Op, Outcome, QueueId, Refusal, Request, Response};
 
 /// The hearing half.
 pub struct Events {
@@ -141,8 +142,10 @@ impl Events {
         let is_due = match self.links.host(&attached.queue) {
             // Only its window is known here.
             Host::Driver(_) => untold.matter_to(self.links.config()),
-            // Its consumers are bounded by what they hold.
-            Host::Shard(_) => false,
+            // Its other consumers are bounded by what they hold.
+            Host::Shard(_) => {
+                attached.resume.credit.is_some() && untold.count >= UNLIMITED_PREFETCH / 4
+            }
             Host::Broker(_) | Host::Topic(_) => true,
         };
         is_due.then(|| (attached.queue.clone(), std::mem::take(untold).count))
@@ -162,11 +165,25 @@ impl Events {
                         .lock()
                         .close(&publishes, true, &mut events);
                 }
-                Response::Refused { publishes } => {
-                    self.shared
-                        .publishes
-                        .lock()
-                        .close(&publishes, false, &mut events);
+                Response::Refused { publishes, by } => self.refused(&publishes, by, &mut events),
+                Response::Balance { consumer, balance } => {
+                    let notice = Notice::Credit {
+                        consumer: Consumer(consumer),
+                        count: balance.count,
+                        available: balance.available,
+                        drained: balance.drained,
+                    };
+                    events.extend(self.notice(consumer, notice));
+                }
+                Response::Activity {
+                    consumer,
+                    is_active,
+                } => {
+                    let notice = Notice::Active {
+                        consumer: Consumer(consumer),
+                        is_active,
+                    };
+                    events.extend(self.notice(consumer, notice));
                 }
                 Response::Deliver {
                     consumer,
@@ -194,6 +211,22 @@ impl Events {
             }
         }
         events
+    }
+
+    fn refused(&self, refused: &[u64], by: Option<(QueueId, Refusal)>, events: &mut Vec<Event>) {
+        let mut publishes = self.shared.publishes.lock();
+        if publishes.explains() {
+            let indexes = self.links.image().indexes();
+            let name = by.and_then(|(id, _)| Some(&indexes.queues.get(id)?.name));
+            let reason = by.map_or(Refusal::Unavailable, |(_, reason)| reason);
+            publishes.explain(refused, name, reason, events);
+        }
+        publishes.close(refused, false, events);
+    }
+
+    fn notice(&self, consumer: u32, notice: Notice) -> Option<Event> {
+        let channel = self.shared.served(consumer)?.channel;
+        Some(Event::Notice { channel, notice })
     }
 
     /// The last event of a consumer.

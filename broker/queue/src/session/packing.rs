@@ -9,7 +9,7 @@ use super::Session;
 use crate::ledger::stamping;
 use crate::links::Host;
 use crate::pack::Packer;
-use crate::protocol::{Op, Response};
+use crate::protocol::{Op, Refusal, Response};
 use crate::shared_store::Copies;
 
 /// Publishes that are not among the gathered requests yet.
@@ -66,11 +66,18 @@ impl Session {
         if !queues.is_empty() {
             self.shared.mailbox.expect_answer(first);
         }
+        if self.explains_refusals {
+            let end = messages.numbers(first).end;
+            self.shared.publishes.lock().routed(end, &queues);
+        }
         for queue in &queues {
             if closed.contains(&queue.id) {
                 self.open_publishes();
                 let publishes = messages.numbers(first).collect();
-                self.shared.mailbox.put([Response::Refused { publishes }]);
+                let by = Some((queue.id, Refusal::Unavailable));
+                self.shared
+                    .mailbox
+                    .put([Response::Refused { publishes, by }]);
                 continue;
             }
             let messages = stamping::for_queue(&self.links, queue, &messages);

@@ -1,11 +1,14 @@
 //! Publishes of a session whose outcome is open.
 
 use std::collections::VecDeque;
+use std::sync::Arc;
 use std::time::Duration;
 
+use machine::metadata::image::Queue;
 use tokio::time::Instant;
 
-use super::{ChannelId, Confirm, Event};
+use super::{ChannelId, Confirm, Event, Notice};
+use crate::protocol::Refusal;
 
 /// Parts of the longest wait in which publishes are timed together: none is given up early, the first of a part
 /// so much late.
@@ -19,6 +22,8 @@ pub(super) struct Publishes {
     wait_max: Option<Duration>,
     /// The last publish of each part, and when that began. Only with a longest wait.
     parts: VecDeque<(u64, Instant)>,
+    /// Only where refusals are explained: the number behind each run of publishes, and the run's queue if it has only one.
+    routes: VecDeque<(u64, Option<Arc<str>>)>,
 }
 
 pub(super) struct Open {
@@ -37,6 +42,7 @@ impl Publishes {
             open: VecDeque::new(),
             wait_max: None,
             parts: VecDeque::new(),
+            routes: VecDeque::new(),
         }
     }
 
@@ -77,10 +83,59 @@ impl Publishes {
         {
             let count = (last + 1).saturating_sub(self.first);
             let count = usize::try_from(count).unwrap_or(usize::MAX);
+            if !self.routes.is_empty() {
+                let late: Vec<u64> = (self.first..=last).collect();
+                self.explain(&late, None, Refusal::Unavailable, events);
+            }
             for open in self.open.iter_mut().take(count).filter_map(Option::take) {
                 tell(&open, false, events);
             }
             self.forget_closed();
+        }
+    }
+
+    /// The publishes of a pack, which ends before `end`, go to these queues. Their refusals are explained.
+    pub(super) fn routed(&mut self, end: u64, queues: &[Arc<Queue>]) {
+        let name = match queues {
+            [queue] => Some(&queue.name),
+            _ => None,
+        };
+        match self.routes.back_mut() {
+            // The same publish also goes to queues that get it later.
+            Some((last, known)) if *last == end => *known = None,
+            Some((last, known)) if known.as_ref() == name => *last = end,
+            _ => self.routes.push_back((end, name.cloned())),
+        }
+    }
+
+    pub(super) fn explains(&self) -> bool {
+        !self.routes.is_empty()
+    }
+
+    /// Announces the refusal of those that no queue has refused before.
+    pub(super) fn explain(
+        &mut self,
+        publishes: &[u64],
+        queue: Option<&Arc<str>>,
+        reason: Refusal,
+        events: &mut Vec<Event>,
+    ) {
+        for publish in publishes {
+            let index = publish
+                .checked_sub(self.first)
+                .and_then(|index| usize::try_from(index).ok());
+            let open = index.and_then(|index| self.open.get_mut(index)?.as_mut());
+            if let Some(open) = open.filter(|open| !open.refused)
+                && let Some(seq) = open.seq
+            {
+                open.refused = true;
+                let run = self.routes.partition_point(|(end, _)| end <= publish);
+                let queue = queue.or_else(|| self.routes.get(run)?.1.as_ref()).cloned();
+                events.push(Event::Notice {
+                    channel: open.channel,
+                    notice: Notice::Refused { seq, queue, reason },
+                });
+            }
         }
     }
 
@@ -120,6 +175,11 @@ impl Publishes {
             self.open.pop_front();
             self.first += 1;
         }
+        while self
+            .routes
+            .pop_front_if(|(end, _)| *end <= self.first)
+            .is_some()
+        {}
     }
 
     /// Nobody on this channel wants to hear any more.

@@ -1,5 +1,7 @@
 //! Consumers of stream queues: they begin somewhere in the log, and this broker itself serves them.
 
+use machine::queue::Credit;
+
 use super::calls::{Attaching, Entered};
 use super::{ConsumeRequest, Session};
 use crate::Error;
@@ -10,6 +12,15 @@ impl Session {
     /// As [`Self::attach`], for a stream queue: the consumer reads its `selection`, and settling a delivery lets
     /// it have another, however it is settled.
     pub fn read(&mut self, request: ConsumeRequest, selection: Selection) -> Attaching {
+        self.read_with(request, selection, None)
+    }
+
+    pub(super) fn read_with(
+        &mut self,
+        request: ConsumeRequest,
+        selection: Selection,
+        credit: Option<Credit>,
+    ) -> Attaching {
         let resume = Resume {
             consumer: self.next_consumer + 1,
             holding: false,
@@ -19,6 +30,7 @@ impl Session {
             priority: request.priority,
             token: 0,
             timeout_ms: None,
+            credit,
         };
         let consumer = self.enter(request.channel, &request.queue, resume);
         self.flush();
@@ -26,6 +38,8 @@ impl Session {
             session: self.shared.key,
             consumer: resume.consumer,
             prefetch: resume.prefetch,
+            no_ack: resume.no_ack,
+            has_credit: credit.is_some(),
             selection,
         };
         let queue = request.queue;

@@ -179,6 +179,8 @@ impl Shared {
                 response,
                 Response::Deliver { .. }
                     | Response::Resumed { .. }
+                    | Response::Balance { .. }
+                    | Response::Activity { .. }
                     | Response::Called { .. }
                     | Response::Cancelled { .. }
                     | Response::TimedOut { .. }
@@ -197,14 +199,23 @@ impl Shared {
                 let Some(attached) = consumers.get_mut(consumer) else {
                     return true;
                 };
-                is_new |= from.is_some_and(|from| attached.is_served_by_another(from));
-                let admitted = from.is_none_or(|from| attached.admits(from));
+                let admitted = attached.hears(from, &mut is_new);
                 if admitted {
+                    attached.count_deliveries(deliveries.len());
                     attached.hold(deliveries.iter().map(|d| d.position));
                     attached.mark(deliveries);
                 }
                 admitted
             }
+            Response::Balance { consumer, balance } => consumers
+                .get_mut(consumer)
+                .is_some_and(|c| c.hears(from, &mut is_new) && c.take_balance(balance)),
+            Response::Activity {
+                consumer,
+                is_active,
+            } => consumers
+                .get_mut(consumer)
+                .is_some_and(|c| c.hears(from, &mut is_new) && c.take_activity(*is_active)),
             Response::Resumed { consumer, token } => {
                 if let (Some(attached), Some(from)) = (consumers.get_mut(consumer), from) {
                     attached.resumed(*token, from);
@@ -254,6 +265,7 @@ impl Shared {
             let (consumer, settled) = match &request.op {
                 Op::Consume(resume, _) => (resume.consumer, 0),
                 Op::Get { consumer, .. } => (*consumer, 0),
+                Op::Modify { consumer, .. } => (*consumer, 1),
                 Op::Settle {
                     consumer,
                     positions,

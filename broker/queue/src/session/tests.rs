@@ -25,6 +25,7 @@ fn consumer() -> (Arc<Links>, Session, Consumer) {
         priority: 0,
         timeout_ms: None,
         token: 0,
+        credit: None,
     };
     let consumer = session.enter(channel, &queue, resume);
     // Not known to its shard yet.

@@ -202,7 +202,9 @@ impl Connection {
                         self.wrong(format!("{consumer:?} is cancelled by nobody"));
                     }
                 }
-                late @ Event::TimedOut { .. } => self.wrong(format!("{late:?}")),
+                late @ (Event::TimedOut { .. } | Event::Notice { .. }) => {
+                    self.wrong(format!("{late:?}"))
+                }
             }
         }
         let Beside { got, failed } = self.beside.take();

@@ -6,19 +6,25 @@ use broker_partition::leaders::{Gone, Leaders};
 use broker_runtime::background::Kind;
 use broker_runtime::clock::{now, sleep_until};
 use futures::future::try_join_all;
+use machine::queue::Grant;
 use model::{Offset, TopicId, TopicPartition};
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::yield_now;
 use tokio::time::Instant;
 
+use super::credit::Account;
 use super::lag::Lag;
 use super::reader::{Reader, first};
 use super::start::Start;
 use super::window::Window;
-use super::{Filter, Selection, record};
+use super::{Selection, record};
 use crate::links::Links;
 use crate::pacing::Drain;
 use crate::protocol::{Delivered, Response, SessionKey};
+
+/// A consumer with a filter yields after it has looked at this many records. No window stops it in a long run of
+/// messages that it passes over.
+const FILTERED_MAX: usize = 256;
 
 /// What a consumer is told.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -27,6 +33,7 @@ pub(super) enum Order {
     Settled(usize),
     /// So many are on the socket.
     Written(u32),
+    Grant(Grant),
     Cancel,
     /// The queue is gone.
     Deleted,
@@ -53,6 +60,10 @@ pub(super) struct Consumer {
     leaders: Leaders,
     /// Number of the last delivery.
     last: u64,
+    /// Of a consumer with link credit.
+    account: Option<Account>,
+    /// Its session settles deliveries when they are written, and does not report the writes.
+    no_ack: bool,
 }
 
 impl Consumer {
@@ -73,7 +84,15 @@ impl Consumer {
             links,
             leaders,
             last: 0,
+            account: None,
+            no_ack: false,
         }
+    }
+
+    /// It gets nothing before its first grant.
+    pub(super) fn use_credit(&mut self, no_ack: bool) {
+        self.account = Some(Account::new(self.leaders.clone(), self.topic));
+        self.no_ack = no_ack;
     }
 
     /// Until it is cancelled, its channel is closed or its queue deleted. `attached` hears when it begins.
@@ -88,7 +107,7 @@ impl Consumer {
         };
         // Who asked may have gone: then the last order has come.
         let _left = attached.send(());
-        if let End::Cancelled { by_client } = self.serve(&begins, selection.filter.as_ref()).await {
+        if let End::Cancelled { by_client } = self.serve(&begins, &selection).await {
             let (session, consumer) = self.key;
             let cancelled = Response::Cancelled {
                 consumer,
@@ -115,15 +134,21 @@ impl Consumer {
         }
     }
 
-    async fn serve(&mut self, begins: &[Offset], filter: Option<&Filter>) -> End {
+    async fn serve(&mut self, begins: &[Offset], selection: &Selection) -> End {
+        if let Some(account) = &mut self.account {
+            for (partition, begin) in (0..).zip(begins) {
+                account.passed(partition, *begin);
+            }
+        }
         let leaders = self.leaders.clone();
         let mut reader = Reader::new(leaders, self.links.budget(), self.topic, begins);
         let (mut drain, mut lag) = (Drain::new(&self.links, Kind::CatchUp), Lag::new(begins));
         let mut paused_until: Option<Instant> = None;
         loop {
             reader.grow(self.partitions);
+            let mut is_cut_short = false;
             if paused_until.is_none_or(|until| until <= now()) {
-                self.deliver(&mut reader, filter, |partition, offset, bytes| {
+                is_cut_short = self.deliver(&mut reader, selection, |partition, offset, bytes| {
                     drain.add(1, bytes);
                     lag.passed(partition, offset, bytes);
                 });
@@ -133,8 +158,8 @@ impl Consumer {
                     drain.measure(&self.links, behind);
                 }
             }
-            if filter.is_some() {
-                // No window stops it in a long run of messages that it passes over.
+            self.answer();
+            if !selection.takes_all() {
                 yield_now().await;
             }
             let resumes = async move {
@@ -143,21 +168,43 @@ impl Consumer {
                     None => std::future::pending().await,
                 }
             };
+            let account = self.account.as_mut();
+            let measured = async move {
+                match account {
+                    Some(account) => account.measured().await,
+                    None => std::future::pending().await,
+                }
+            };
             tokio::select! {
-                () = resumes => {}
-                order = self.orders.recv() => if let Some(end) = self.heed(order) {
-                    return end;
-                },
-                more = reader.more() => if let Err(Gone) = more {
-                    return End::Cancelled { by_client: false };
-                },
-            }
+                            () = resumes => {}
+            () = std::future::ready(()), if is_cut_short => {}
+                            order = self.orders.recv() => if let Some(end) = self.heed(order) {
+                                return end;
+                            },
+                            measured = measured => if let Err(Gone) = measured {
+                                return End::Cancelled { by_client: false };
+                            },
+                            more = reader.more() => if let Err(Gone) = more {
+                                return End::Cancelled { by_client: false };
+                            },
+                        }
         }
     }
 
     fn heed(&mut self, order: Option<Order>) -> Option<End> {
         match order {
-            Some(Order::Settled(count)) => self.window.settled(count),
+            Some(Order::Settled(count)) => {
+                self.window.settled(count);
+                if self.no_ack {
+                    self.window
+                        .written(u32::try_from(count).unwrap_or(u32::MAX));
+                }
+            }
+            Some(Order::Grant(grant)) => {
+                if let Some(account) = &mut self.account {
+                    account.grant(grant, self.partitions);
+                }
+            }
             Some(Order::Written(count)) => self.window.written(count),
             Some(Order::Partitions(partitions)) => self.partitions = partitions,
             Some(Order::Cancel) => return Some(End::Cancelled { by_client: true }),
@@ -167,23 +214,59 @@ impl Consumer {
         None
     }
 
+    /// Answers an echo, or a drain that has come to its end.
+    fn answer(&mut self) {
+        let Some(account) = &mut self.account else {
+            return;
+        };
+        if let Some(balance) = account.answer(self.window.is_full() && !self.no_ack) {
+            let (session, consumer) = self.key;
+            self.links
+                .respond(session, vec![Response::Balance { consumer, balance }]);
+        }
+    }
+
     /// Gives what the window has room for. `passed` hears the partition, offset and size of each record, also of a filtered one.
+    /// True if it has stopped for [`FILTERED_MAX`].
     fn deliver(
         &mut self,
         reader: &mut Reader,
-        filter: Option<&Filter>,
+        selection: &Selection,
         mut passed: impl FnMut(i32, Offset, usize),
-    ) {
+    ) -> bool {
         let mut deliveries = Vec::new();
-        while self.window.has_room()
-            && let Some((partition, record)) = reader.next()
+        let mut left = if selection.takes_all() {
+            usize::MAX
+        } else {
+            FILTERED_MAX
+        };
+        while left > 0
+            && self.window.has_room()
+            && self.account.as_ref().is_none_or(Account::has_credit)
         {
+            let next = reader.next();
+            if let Some(account) = &mut self.account {
+                // Markers may follow the last record of a read.
+                for (partition, to) in reader.take_passed() {
+                    account.passed(partition, to);
+                }
+                if let Some((partition, record)) = &next {
+                    account.passed(*partition, Offset(record.offset.0 + 1));
+                }
+            }
+            let Some((partition, record)) = next else {
+                break;
+            };
+            left -= 1;
             let place = reader.place(partition, &record);
             let offset = record.offset;
             let message = record::message(record, place);
             passed(partition, offset, message.size());
-            if filter.is_some_and(|filter| !filter.admits(&message.headers())) {
+            if !selection.admits(&message) {
                 continue;
+            }
+            if let Some(account) = &mut self.account {
+                account.count_delivery();
             }
             self.window.give(message.memory_bytes());
             self.last += 1;
@@ -203,5 +286,6 @@ impl Consumer {
             };
             self.links.respond(session, vec![deliver]);
         }
+        left == 0
     }
 }

@@ -3,8 +3,12 @@
 //! RabbitMQ passes over whole chunks and lets some other messages through. Here each message is looked at.
 
 use std::collections::BTreeSet;
+use std::fmt;
+use std::sync::Arc;
 
 use machine::value::{Table, Value};
+
+use crate::message::Message;
 
 /// Argument of a consumer: a value, or a list of them.
 const VALUES: &str = "x-stream-filter";
@@ -37,6 +41,26 @@ impl Filter {
     pub(super) fn admits(&self, headers: &Table) -> bool {
         let value = headers.get(VALUE).and_then(text);
         value.map_or(self.match_unfiltered, |value| self.values.contains(value))
+    }
+}
+
+/// A front's own test of a message. It runs on a worker of the runtime, so its work for one message must be bounded.
+#[derive(Clone)]
+pub struct Predicate(Arc<dyn Fn(&Message) -> bool + Send + Sync>);
+
+impl Predicate {
+    pub fn new(admits: impl Fn(&Message) -> bool + Send + Sync + 'static) -> Self {
+        Self(Arc::new(admits))
+    }
+
+    pub(super) fn admits(&self, message: &Message) -> bool {
+        (self.0)(message)
+    }
+}
+
+impl fmt::Debug for Predicate {
+    fn fmt(&self, to: &mut fmt::Formatter<'_>) -> fmt::Result {
+        to.write_str("Predicate")
     }
 }
 

@@ -114,9 +114,12 @@ pub fn published(record: Record) -> Message {
 fn parts(record: Record) -> (Message, Properties) {
     let published = record.headers.iter().rev().find(|(key, _)| key == ENVELOPE);
     let published = published.and_then(|(_, value)| envelope::decode(value.clone()?));
-    let published = published.map(|(message, mut properties)| {
+    let published = published.map(|(mut message, mut properties)| {
         let room = HEADERS_BYTES_MAX.saturating_sub(message.properties.len());
-        edits::follow(&record, &mut properties.headers, room);
+        if edits::follow(&record, &mut properties.headers, room) {
+            // Consumers of its own protocol would get the former headers.
+            message.drop_protocol_metadata();
+        }
         (message, properties)
     });
     let (mut message, properties) = published.unwrap_or_else(|| of_kafka(&record));

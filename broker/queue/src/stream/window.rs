@@ -27,6 +27,11 @@ impl Window {
             && (self.unwritten.is_empty() || self.unwritten_bytes < self.unwritten_bytes_max)
     }
 
+    /// Whether only a settlement can make room.
+    pub(super) fn is_full(&self) -> bool {
+        self.credit == 0
+    }
+
     pub(super) fn give(&mut self, bytes: usize) {
         self.credit = self.credit.saturating_sub(1);
         self.unwritten.push_back(bytes);

@@ -67,6 +67,7 @@ impl Connection {
                     let timed_out = Pending::TimedOut(channel, consumer, after_ms);
                     self.pending.push_back(timed_out);
                 }
+                queue::Event::Notice { .. } => {}
             }
         }
     }

@@ -50,6 +50,7 @@ impl Hosted {
                     Ok(None) => {
                         self.report_lost(position);
                         let (machine, effects) = (&mut self.machine, &mut self.effects);
+                        machine.refund(consumer);
                         machine.settle(now_ms, consumer, &[position], Outcome::Ack, effects);
                     }
                     Err(error) => {
@@ -101,6 +102,9 @@ impl Hosted {
                     host::session_of(consumer),
                     host::timed_out(consumer, after_ms),
                 ),
+                Effect::Balance { .. } | Effect::Activity { .. } | Effect::Recounted { .. } => {
+                    host::notify(&effect, outbox)
+                }
                 Effect::Unused => context.links.delete_unused(&self.queue),
             }
         }

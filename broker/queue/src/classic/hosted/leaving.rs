@@ -167,6 +167,8 @@ impl Hosted {
             | Op::Cancel { .. }
             | Op::Leave { .. }
             | Op::Settle { .. }
+            | Op::Modify { .. }
+            | Op::Grant { .. }
             | Op::Written { .. } => deferred.push((session, op)),
             Op::Publish { .. }
             | Op::Consume(..)

@@ -93,6 +93,7 @@ fn a_queue_with_a_suspected_consumer_is_not_frozen() {
         priority: 0,
         token: 0,
         timeout_ms: None,
+        credit: None,
     };
     let (broker, outbox) = (HERE, &mut Outbox::default());
     hosted.take(SESSION, Op::Consume(resume, 1), 0, &context, outbox);

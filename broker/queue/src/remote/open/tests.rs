@@ -77,7 +77,7 @@ fn outcomes(mut outbox: Outbox) -> Vec<(u64, bool)> {
     let outcomes = responses.flat_map(|response| {
         let (publishes, ack) = match response {
             Response::Confirmed { publishes } => (publishes, true),
-            Response::Refused { publishes } => (publishes, false),
+            Response::Refused { publishes, .. } => (publishes, false),
             _ => panic!("no outcome of a publish"),
         };
         publishes.into_iter().map(move |publish| (publish, ack))

@@ -10,11 +10,12 @@ use model::batch::{DELIVER_AT, Record};
 use super::{ENVELOPE, text};
 
 /// Makes the published headers agree with the record's. An unchanged header keeps its type and its place. The new ones
-/// take at most `room` bytes.
-pub(super) fn follow(record: &Record, published: &mut Option<Table>, mut room: usize) {
+/// take at most `room` bytes. True if they did not agree.
+pub(super) fn follow(record: &Record, published: &mut Option<Table>, mut room: usize) -> bool {
     if record.headers.len() == 1 {
-        return;
+        return false;
     }
+    let mut is_edited = false;
     // The last header of a name counts, as in Kafka's clients.
     let own = record
         .headers
@@ -27,6 +28,7 @@ pub(super) fn follow(record: &Record, published: &mut Option<Table>, mut room: u
         // A retained message has its headers in the envelope only, so none of them was removed.
         let mut names = published.iter().map(|(name, _)| name.as_str().as_bytes());
         let has_own = names.any(|name| own.contains_key(name));
+        let before = published.len();
         published.retain(|(name, value)| {
             let name = name.as_str().as_bytes();
             let Some((wanted, is_kept)) = own.get_mut(name) else {
@@ -35,9 +37,11 @@ pub(super) fn follow(record: &Record, published: &mut Option<Table>, mut room: u
             *is_kept = *is_kept || text_of(value) == **wanted;
             *is_kept
         });
+        is_edited = published.len() < before;
     }
     for (name, (value, is_kept)) in own {
         let size = name.len() + value.as_ref().map_or(0, Bytes::len) + 6;
+        is_edited |= !is_kept;
         if !is_kept && let Some(left) = room.checked_sub(size) {
             room = left;
             let name = ShortStr::truncated(&String::from_utf8_lossy(name));
@@ -45,6 +49,7 @@ pub(super) fn follow(record: &Record, published: &mut Option<Table>, mut room: u
             published.get_or_insert_default().0.push((name, value));
         }
     }
+    is_edited
 }
 
 /// The envelope holds the delay and the history of deaths apart from the headers.
