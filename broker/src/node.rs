@@ -39,6 +39,7 @@ mod identity;
 mod life;
 mod links;
 mod metrics;
+mod mqtt;
 mod peer_tls;
 mod reconfigure;
 mod restore;

@@ -198,7 +198,7 @@ impl Serving {
             metadata: metadata.clone(),
             mesh: mesh.clone(),
             roster: partitions.roster(),
-            leaders,
+            leaders: leaders.clone(),
             coordinators: coordinators.clone(),
             outbound: outbound.clone(),
             schema_limits: limits,
@@ -255,6 +255,15 @@ impl Serving {
             Arc::clone(&amqp),
             stop.clone(),
         )));
+        let devices = broker_mqtt::Parts {
+            config: broker_mqtt::Config::of(&config),
+            front: Arc::clone(&amqp),
+            mesh: mesh.clone(),
+            roster: partitions.roster(),
+            leaders,
+        };
+        let bound = sockets.take_queue_protocol(QueueProtocol::Mqtt, &listeners);
+        fronts.spawn(gate.before(super::mqtt::serve(devices, bound, &telemetry, &stop)));
         let (shovels, shovelling) = links::shovels(&amqp, &outbound, &mesh, &figures, &stop);
         fronts.spawn(shovelling);
         let survey = management::Survey::start(management::Parts {

@@ -4,7 +4,7 @@
 
 mod topics;
 
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 
 use broker_auth::{Login, Origin, Permissions, Rights};
 use machine::access::Action;
@@ -55,7 +55,8 @@ pub struct Access {
 
 struct Known {
     name: Box<str>,
-    vhost: Arc<Vhost>,
+    /// Weak, so that an idle connection keeps no old version in memory.
+    vhost: Weak<Vhost>,
     granted: Granted,
     rights: Rights,
 }
@@ -154,16 +155,16 @@ impl Access {
         let mut known = known.lock();
         let is_newest = known
             .as_ref()
-            .is_some_and(|known| Arc::ptr_eq(&known.vhost, vhost));
+            .is_some_and(|known| known.vhost.as_ptr() == Arc::as_ptr(vhost));
         if !is_newest {
             let login = self.login();
             let granted = vhost.granted(&login.name);
             match &mut *known {
-                Some(known) if known.granted == granted => known.vhost = Arc::clone(vhost),
+                Some(known) if known.granted == granted => known.vhost = Arc::downgrade(vhost),
                 known => {
                     *known = Some(Known {
                         name: name.into(),
-                        vhost: Arc::clone(vhost),
+                        vhost: Arc::downgrade(vhost),
                         rights: Rights::new(&login, name, &granted),
                         granted,
                     });

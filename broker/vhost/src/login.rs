@@ -18,6 +18,7 @@ pub enum Claim<'a> {
         password: &'a [u8],
     },
     Certificate(&'a Certificate),
+    Token(&'a [u8]),
 }
 
 impl Front {
@@ -34,6 +35,7 @@ impl Front {
                 user,
                 security.log_in_by_password(origin, user, password).await,
             ),
+            Claim::Token(token) => ("", security.log_in_by_token(origin, token, None).await),
             Claim::Certificate(certificate) => (
                 &*certificate.subject,
                 security.log_in_by_certificate(origin, certificate).await,

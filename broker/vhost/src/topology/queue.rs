@@ -8,15 +8,16 @@ use std::time::Duration;
 use broker_queue::Caller;
 use machine::access::Action;
 use machine::access::acl::Operation;
-use machine::metadata::command::Refusal;
+use machine::metadata::command::{Command, Refusal};
 use machine::metadata::image::{Queue, QueueKind};
 use machine::metadata::topology::deletion;
+use machine::value::Value;
 use tokio::time::timeout;
 
 use super::{Client, Error};
 use crate::access::Resource;
 use crate::outage::Outage;
-pub use declaration::{Declared, declare};
+pub use declaration::{Declared, declare, declare_temporary};
 
 /// How long a method waits for counts that it can do without.
 const COUNTS_TIMEOUT: Duration = Duration::from_secs(5);
@@ -69,6 +70,25 @@ pub async fn delete(
     }
     delete_now(client, &queue).await?;
     Ok(stats.ready)
+}
+
+/// Gives a live queue another value for one argument. [`Value::Void`] removes the argument.
+pub async fn override_argument(
+    client: &Client,
+    queue: &Queue,
+    name: &str,
+    value: Value,
+) -> Result<(), Error> {
+    client.may(Action::Configure, Resource::Queue(&queue.name))?;
+    let mut overrides = queue.overrides.as_deref().cloned().unwrap_or_default();
+    overrides.insert(name.to_owned(), value);
+    let command = Command::OverrideQueue {
+        vhost: queue.vhost.to_string(),
+        name: queue.name.to_string(),
+        id: queue.id,
+        overrides,
+    };
+    client.submit(command).await.map(drop)
 }
 
 /// Deletes without a look at what is in it.

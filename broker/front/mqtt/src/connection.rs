@@ -1,0 +1,424 @@
+//! One client's connection: one task that takes what the socket has, delivers what the queues have, and writes once.
+//!
+//! A step that needs a coordinator or the metadata is awaited in place, since MQTT has no channels that could go on beside
+//! it. Changes to the state of QoS 2 are saved before the output of their turn reaches the socket.
+//!
+//! A task is as large as the largest thing that it awaits, so everything but the wait of an idle connection is boxed.
+
+mod aliases;
+mod delivering;
+mod end;
+mod leaving;
+mod login;
+mod output;
+mod publishing;
+mod queues;
+mod resuming;
+mod subscribing;
+mod tracked;
+
+use std::collections::VecDeque;
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+
+use broker_net::socket::{Read, Socket};
+use broker_queue::{Event, Receipt};
+use broker_vhost::listening::Accepted;
+use broker_vhost::publisher::Publisher;
+use broker_vhost::revocation::Revocation;
+use broker_vhost::slow::Pace;
+use broker_vhost::topology::Client;
+use broker_vhost::tracking::{Control, Tracked};
+use futures::FutureExt as _;
+use mqtt_wire::{Encoder, Packet, Reason};
+use tokio::time::{Instant, sleep_until, timeout};
+
+use self::aliases::Aliases;
+use self::delivering::Replay;
+use self::end::End;
+use self::output::Output;
+use self::publishing::Held;
+use self::queues::Link;
+use crate::Mqtt;
+use crate::fanout::Member;
+use crate::inbound::Inbound;
+use crate::outbound::Outbound;
+use crate::sessions::{Command, Flights, Reply};
+use crate::subscriptions::{Subscription, Subscriptions};
+
+/// How long a connection keeps what it needs only to publish.
+const REST_AFTER: Duration = Duration::from_secs(5);
+
+struct Connection {
+    mqtt: Arc<Mqtt>,
+    client: Client,
+    client_id: Box<str>,
+    /// The key of its session, and its number as the session's owner.
+    key: Arc<str>,
+    number: u64,
+    expiry_s: u32,
+    /// Whether the client may renew its token with AUTH.
+    renews_token: bool,
+
+    socket: Socket,
+    output: Output,
+    encoder: Encoder,
+    aliases: Aliases,
+    pace: Pace,
+    revocation: Revocation,
+    tracked: Tracked,
+    /// One and a half times the client's keep alive.
+    silence_max: Option<Duration>,
+    received_at: Instant,
+    received_bytes: u64,
+    input_waits_for: Option<Obstacle>,
+
+    /// These two are made at the first need, and dropped at `rests_at` if they are idle.
+    link: Option<Box<Link>>,
+    publisher: Option<Box<Publisher>>,
+    rests_at: Option<Instant>,
+    inbound: Inbound,
+    held: VecDeque<Held>,
+
+    subscriptions: Subscriptions,
+    member: Option<Member>,
+    replays: VecDeque<Replay>,
+    outbound: Outbound<Receipt>,
+}
+
+/// Why packets are left in the input.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Obstacle {
+    /// Too much is on its way to the queues, or a broker is short of memory or disk.
+    Queues,
+    /// Too many answers wait for the client or for their confirms.
+    Answers,
+}
+
+enum Woken {
+    Readable(io::Result<()>),
+    Writable(io::Result<()>),
+    Queues(Vec<Event>),
+    Control(Control),
+    Access,
+    Deadline,
+    /// Work that had to wait can go on.
+    Work,
+}
+
+/// Runs one connection to its end.
+pub(crate) async fn run(mqtt: Arc<Mqtt>, accepted: Accepted) {
+    let stop = accepted.stop.clone();
+    let Some((mut connection, resident)) = Box::pin(login::open(&mqtt, accepted)).await else {
+        return;
+    };
+    let connections = &mqtt.front.metrics.mqtt_connections;
+    connections.inc();
+    let number = connection.number;
+    let drained = async {
+        stop.cancelled().await;
+        Box::pin(leaving::await_turn(number, connections.get())).await;
+    };
+    let end = tokio::select! {
+        end = connection.work() => end,
+        is_taken_over = resident.evicted() => End::evicted(is_taken_over),
+        () = drained => End::refused(Reason::SERVER_SHUTTING_DOWN, "the broker stops; connect to another one"),
+    };
+    Box::pin(connection.leave(end, &stop)).await;
+    connections.dec();
+}
+
+impl Connection {
+    async fn work(&mut self) -> End {
+        loop {
+            let woken = match Box::pin(self.turn()).await {
+                Ok(has_more) => self.wait(has_more).await,
+                Err(end) => return end,
+            };
+            if let Err(end) = Box::pin(self.react(woken)).await {
+                return end;
+            }
+        }
+    }
+
+    /// Returns whether there is more to do without any event.
+    async fn turn(&mut self) -> Result<bool, End> {
+        self.take_input().await?;
+        self.answer_publishes()?;
+        let is_cut = self.deliver().await?;
+        self.commit().await?;
+        let written = self.output.write(&mut self.socket)?;
+        if written > 0 {
+            self.pace.wrote(written);
+        }
+        self.socket.trim_input();
+        // Blocked publishers must not use up the room that subscribers need to end the shortage.
+        let unfinished = if self.is_blocked() {
+            0
+        } else {
+            self.socket.input.len()
+        };
+        self.pace.count(&self.client.front, unfinished)?;
+        let can_answer = self.input_waits_for == Some(Obstacle::Answers) && self.can_answer();
+        Ok(can_answer || (is_cut && self.output.room() > 0))
+    }
+
+    async fn take_input(&mut self) -> Result<(), End> {
+        self.input_waits_for = None;
+        let mut has_lease = false;
+        while !self.socket.input.is_empty() {
+            let is_publish = mqtt_wire::is_publish(&self.socket.input);
+            self.input_waits_for = self.obstacle(is_publish);
+            if self.input_waits_for.is_some() {
+                break;
+            }
+            let bytes_max = self.mqtt.config.packet_bytes_max;
+            if is_publish && !std::mem::replace(&mut has_lease, true) {
+                self.await_lease().await;
+            }
+            match mqtt_wire::decode(&mut self.socket.input, self.encoder.version, bytes_max)? {
+                None => break,
+                Some(Packet::Publish(publish)) => self.publish(publish)?,
+                Some(Packet::PubAck(ack)) => self.take_pub_ack(&ack),
+                Some(Packet::PubRec(ack)) => self.take_pub_rec(&ack),
+                Some(Packet::PubRel(ack)) => self.take_pub_rel(&ack),
+                Some(Packet::PubComp(ack)) => self.outbound.completed(ack.packet_id),
+                Some(Packet::PingReq) => {
+                    self.encoder.ping_resp(self.output.buffer());
+                }
+                Some(rare) => {
+                    Box::pin(self.take_rare(rare)).await?;
+                    has_lease = false;
+                }
+            }
+        }
+        if !self.held.is_empty() {
+            Box::pin(self.release_held()).await?;
+        }
+        Ok(())
+    }
+
+    /// A packet that must not overtake the publishes before it.
+    async fn take_rare(&mut self, packet: Packet) -> Result<(), End> {
+        self.release_held().await?;
+        self.flush();
+        let limit = self.client.front.config.operation_timeout;
+        match packet {
+            Packet::Subscribe(subscribe) => {
+                timeout(limit, Box::pin(self.subscribe(&subscribe))).await??;
+                self.deliver().await.map(drop)
+            }
+            Packet::Unsubscribe(unsubscribe) => {
+                timeout(limit, Box::pin(self.unsubscribe(&unsubscribe))).await?
+            }
+            Packet::Auth(auth) => Box::pin(self.renew_token(&auth)).await,
+            Packet::Disconnect(disconnect) => Err(self.take_disconnect(&disconnect)),
+            _ => Ok(()),
+        }
+    }
+
+    fn obstacle(&mut self, is_publish: bool) -> Option<Obstacle> {
+        if !self.can_answer() {
+            return Some(Obstacle::Answers);
+        }
+        let session = &mut is_publish.then(|| self.link())?.session;
+        session.block_if_short();
+        (session.is_blocked() || session.is_full()).then_some(Obstacle::Queues)
+    }
+
+    fn can_answer(&self) -> bool {
+        self.output.takes_answers() && !self.inbound.is_full()
+    }
+
+    fn is_blocked(&self) -> bool {
+        self.link
+            .as_ref()
+            .is_some_and(|link| link.session.is_blocked())
+    }
+
+    fn listens(&self) -> bool {
+        self.input_waits_for.is_none() && self.pace.has_room()
+    }
+
+    fn flush(&mut self) {
+        if let Some(link) = &mut self.link {
+            link.flush(&self.client.front.metrics);
+        }
+        if let Some(publisher) = &mut self.publisher {
+            publisher.flush(&self.client);
+        }
+    }
+
+    /// Saves what the output relies on, and sends what has gathered to the queues.
+    async fn commit(&mut self) -> Result<(), End> {
+        self.flush();
+        if self.is_unsaved() {
+            let limit = self.client.front.config.operation_timeout;
+            timeout(limit, Box::pin(self.save_flights())).await??;
+        }
+        Ok(())
+    }
+
+    fn is_unsaved(&self) -> bool {
+        self.subscriptions.is_stored && (self.inbound.is_changed() || self.outbound.is_changed())
+    }
+
+    async fn save_flights(&mut self) -> Result<(), End> {
+        self.save(None, Some(self.flights())).await?;
+        self.settle_received().await?;
+        self.inbound.mark_as_saved();
+        self.outbound.mark_as_saved();
+        Ok(())
+    }
+
+    fn flights(&self) -> Flights {
+        Flights {
+            received: self.inbound.received(),
+            sent: self.outbound.saved(),
+        }
+    }
+
+    /// Also shows that this connection still owns the session.
+    async fn save(
+        &self,
+        subscriptions: Option<Vec<Subscription>>,
+        flights: Option<Flights>,
+    ) -> Result<(), End> {
+        let command = Command::Save {
+            connection: self.number,
+            subscriptions,
+            flights,
+        };
+        match self.mqtt.sessions.ask(&self.key, command).await {
+            Reply::Done => Ok(()),
+            Reply::Full => Err(End::sessions_full()),
+            _ => Err(End::evicted(true)),
+        }
+    }
+
+    async fn wait(&mut self, has_more: bool) -> Woken {
+        let has_output = !self.output.is_empty() || self.socket.has_unsent();
+        let listens = self.listens();
+        let slow = self.pace.deadline(&self.client.front, has_output, listens);
+        let silent = self.silence_max.map(|max| self.received_at + max);
+        let deadline = [slow, silent, self.rests_at, self.revocation.deadline()]
+            .into_iter()
+            .flatten()
+            .min();
+        let (session, events) = self
+            .link
+            .as_mut()
+            .map(|link| (&link.session, &mut link.events))
+            .unzip();
+        let inbox = self
+            .member
+            .as_ref()
+            .filter(|_| self.output.room() > 0 && self.replays.is_empty());
+        let awaits_queues = self.input_waits_for == Some(Obstacle::Queues);
+        let capacity = session
+            .filter(|_| awaits_queues)
+            .map(|session| session.capacity().boxed());
+        let room = (!self.pace.has_room()).then(|| self.pace.admit().boxed());
+        tokio::select! {
+            ready = self.socket.readable(), if listens => Woken::Readable(ready),
+            ready = or_never(has_output.then(|| self.socket.writable().boxed())) => Woken::Writable(ready),
+            happened = or_never(events.map(|events| events.recv().boxed())) => Woken::Queues(happened),
+            () = or_never(inbox.map(|member| member.inbox.filled())) => Woken::Work,
+            () = or_never(capacity) => Woken::Work,
+            () = or_never(room) => Woken::Work,
+            () = tokio::task::yield_now(), if has_more => Woken::Work,
+            Some(control) = self.tracked.controls.recv() => Woken::Control(control),
+            () = self.revocation.changed() => Woken::Access,
+            () = or_never(deadline.map(sleep_until)) => Woken::Deadline,
+        }
+    }
+
+    async fn react(&mut self, woken: Woken) -> Result<(), End> {
+        if self.revocation.is_watched() {
+            self.revocation.check(&self.client).await?;
+        }
+        match woken {
+            Woken::Readable(ready) => {
+                ready?;
+                self.read()
+            }
+            Woken::Writable(ready) => Ok(ready?),
+            Woken::Queues(happened) => self.take_events(happened),
+            Woken::Control(control) => self.control(control),
+            Woken::Access => self.review_access(),
+            Woken::Deadline => self.check_deadlines(),
+            Woken::Work => Ok(()),
+        }
+    }
+
+    fn read(&mut self) -> Result<(), End> {
+        let before = self.socket.input.len();
+        let is_short = self
+            .link
+            .as_ref()
+            .is_some_and(|link| link.session.is_short());
+        match if is_short {
+            self.socket.try_read_little()?
+        } else {
+            self.socket.try_read()?
+        } {
+            Read::Some => {
+                self.received_at = Instant::now();
+                self.received_bytes += (self.socket.input.len() - before) as u64;
+                Ok(())
+            }
+            Read::Nothing => Ok(()),
+            Read::End => Err(io::Error::from(io::ErrorKind::UnexpectedEof).into()),
+        }
+    }
+
+    fn check_deadlines(&mut self) -> Result<(), End> {
+        let (now, front) = (Instant::now(), &self.client.front);
+        if let Some(error) = self
+            .pace
+            .too_slow(front)
+            .or_else(|| self.output.stalled(front.config.contents_stall))
+        {
+            return Err(error.into());
+        }
+        if self.rests_at.take_if(|at| *at <= now).is_some() {
+            self.rest();
+        }
+        if self
+            .silence_max
+            .is_none_or(|max| self.received_at + max > now)
+        {
+            return Ok(());
+        }
+        if !self.listens() {
+            // A client that is not listened to cannot show that it lives.
+            self.received_at = now;
+            return Ok(());
+        }
+        // Its packets may have come while the connection awaited a coordinator.
+        self.read()?;
+        match self.received_at >= now {
+            true => Ok(()),
+            false => Err(End::refused(
+                Reason::KEEP_ALIVE_TIMEOUT,
+                "the client has sent nothing within its keep alive",
+            )),
+        }
+    }
+
+    /// A publisher's routes keep a version of the virtual host in memory.
+    fn rest(&mut self) {
+        self.publisher = None;
+        self.inbound.shrink();
+        let is_idle = self.inbound.is_empty() && self.input_waits_for.is_none();
+        self.link.take_if(|link| is_idle && link.is_idle());
+    }
+}
+
+async fn or_never<F: Future>(future: Option<F>) -> F::Output {
+    match future {
+        Some(future) => future.await,
+        None => std::future::pending().await,
+    }
+}

@@ -1,0 +1,381 @@
+//! Messages on their way to the client: retained ones first, then those of its queues and of the fan-out.
+//!
+//! Live messages wait while retained ones are sent, so that an old value never follows a newer one.
+
+use std::hash::Hasher as _;
+
+use broker_queue::{Delivery, Event, Outcome, Receipt};
+use broker_runtime::clock::wall_ms;
+use broker_vhost::consumer;
+use broker_vhost::metrics::Sent;
+use broker_vhost::outage::Outage;
+use mqtt_wire::{Ack, AckKind, PublishHead, Qos, Reason};
+use siphasher::sip::SipHasher13;
+use tokio::time::timeout;
+
+use super::end::violation;
+use super::{Connection, End};
+use crate::message::{Arrived, Message};
+use crate::names;
+use crate::outbound::{Decision, Offer};
+use crate::retained::{Next, Search};
+use crate::subscriptions::{Source, Subscription, Terms};
+
+/// A message that has left its queue in time is still sent for so long after its expiry. Expiries count whole seconds.
+const EXPIRY_GRACE_MS: i64 = 1_000;
+
+/// The retained messages that a subscription has still to get.
+pub(super) struct Replay {
+    search: Search,
+    qos: Qos,
+    id: Option<u32>,
+}
+
+/// A message with all that its PUBLISH needs.
+struct Outgoing<'a> {
+    message: &'a Message,
+    terms: Terms,
+    /// In the session's queue.
+    position: Option<u64>,
+    delivery: Option<&'a Delivery>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Fate {
+    /// The client's acknowledgement settles it.
+    InFlight,
+    Done,
+    /// The client takes only smaller packets.
+    TooLarge,
+    /// It waits for room in the window.
+    Later,
+}
+
+impl Replay {
+    pub(super) fn of(subscription: &Subscription) -> Self {
+        Self {
+            search: Search {
+                filter: subscription.filter.clone(),
+                after: None,
+            },
+            qos: subscription.qos(),
+            id: subscription.id,
+        }
+    }
+
+    pub(super) fn filter(&self) -> &str {
+        &self.search.filter
+    }
+}
+
+impl Connection {
+    pub(super) fn take_events(&mut self, events: Vec<Event>) -> Result<(), End> {
+        let mut outcome = Ok(());
+        for event in events {
+            match event {
+                Event::Confirmed { confirms, .. } => self.take_confirms(&confirms),
+                Event::Delivered { deliveries, .. } => self.link().pending.extend(deliveries),
+                Event::Cancelled { consumer, .. } | Event::TimedOut { consumer, .. } => {
+                    if let Some(lost) = self
+                        .link()
+                        .consumers
+                        .iter()
+                        .find(|consuming| consuming.consumer == consumer)
+                    {
+                        let text = format!(
+                            "queue '{}' has cancelled the subscription; connect again",
+                            lost.queue.name
+                        );
+                        outcome = Err(End::refused(Reason::UNSPECIFIED_ERROR, text));
+                    }
+                }
+                _ => {}
+            }
+        }
+        outcome
+    }
+
+    /// Fills the output. Returns whether it has stopped for want of room there.
+    pub(super) async fn deliver(&mut self) -> Result<bool, End> {
+        let mut sent = Sent::default();
+        if !self.replays.is_empty() {
+            let limit = self.client.front.config.operation_timeout;
+            timeout(limit, Box::pin(self.replay(&mut sent))).await?;
+        }
+        if self.replays.is_empty() {
+            self.deliver_queued(&mut sent);
+            self.deliver_fanned(&mut sent)?;
+        }
+        self.client.front.metrics.delivered(sent);
+        Ok(self.output.room() == 0)
+    }
+
+    async fn replay(&mut self, sent: &mut Sent) {
+        while self.output.room() > 0
+            && let Some(replay) = self.replays.front_mut()
+        {
+            let found = match self
+                .mqtt
+                .retained
+                .next(&self.client.vhost, &mut replay.search)
+            {
+                Next::Found(found) => found,
+                Next::Later => {
+                    tokio::task::yield_now().await;
+                    continue;
+                }
+                Next::End => {
+                    self.replays.pop_front();
+                    continue;
+                }
+            };
+            let terms = Terms {
+                qos: found.qos.min(replay.qos),
+                retain: true,
+                ids: replay.id.into_iter().collect(),
+            };
+            if terms.qos != Qos::AtMostOnce && !self.outbound.has_room() {
+                return;
+            }
+            replay.search.after = Some(found.topic.clone());
+            if let Some(message) = &self.mqtt.retained.load(found).await {
+                self.offer(
+                    &Outgoing {
+                        message,
+                        terms,
+                        position: None,
+                        delivery: None,
+                    },
+                    wall_ms(),
+                    sent,
+                );
+            }
+        }
+        self.replays.shrink_to_fit();
+    }
+
+    fn deliver_queued(&mut self, sent: &mut Sent) {
+        let Some(mut link) = self.link.take_if(|link| !link.pending.is_empty()) else {
+            return;
+        };
+        let now_ms = wall_ms();
+        while self.output.room() > 0
+            && let Some(delivery) = link.pending.front()
+        {
+            let receipt = delivery.receipt;
+            let Some(consuming) = link
+                .consumers
+                .iter()
+                .find(|of| of.consumer == receipt.consumer)
+            else {
+                // The client has left its group. Another member gets the message.
+                link.session.settle([receipt], Outcome::Requeue);
+                link.pending.pop_front();
+                continue;
+            };
+            let arrived = Arrived::of(delivery, &self.mqtt.config.exchange, now_ms);
+            let (terms, position) = match &consuming.shared {
+                None => (
+                    self.subscriptions.terms(&arrived, Source::SessionQueue),
+                    Some(receipt.position),
+                ),
+                Some((group, filter)) => (
+                    self.subscriptions.group_terms(&arrived, group, filter),
+                    None,
+                ),
+            };
+            let outgoing = |terms| Outgoing {
+                message: &arrived.message,
+                terms,
+                position,
+                delivery: Some(delivery),
+            };
+            match terms.map_or(Fate::Done, |terms| {
+                self.offer(&outgoing(terms), now_ms, sent)
+            }) {
+                Fate::InFlight => {}
+                Fate::Done => link.acknowledged.push(receipt),
+                Fate::TooLarge => link.session.settle([receipt], Outcome::Reject),
+                Fate::Later => break,
+            }
+            link.pending.pop_front();
+        }
+        self.link = Some(link);
+    }
+
+    fn deliver_fanned(&mut self, sent: &mut Sent) -> Result<(), End> {
+        let Some(member) = self.member.as_ref().filter(|_| self.output.room() > 0) else {
+            return Ok(());
+        };
+        let messages = member.inbox.take(self.output.room());
+        if messages.is_empty() && member.is_lost() {
+            return Err(End::refused(
+                Reason::UNSPECIFIED_ERROR,
+                "the broker's queue for QoS 0 was deleted; connect again",
+            ));
+        }
+        let now_ms = wall_ms();
+        for fanned in messages {
+            if let Some(terms) = self.subscriptions.terms(&fanned.arrived, Source::FanOut) {
+                self.offer(
+                    &Outgoing {
+                        message: &fanned.arrived.message,
+                        terms,
+                        position: None,
+                        delivery: None,
+                    },
+                    now_ms,
+                    sent,
+                );
+            }
+        }
+        Ok(())
+    }
+
+    /// Puts a PUBLISH into the output, if the message is due and the client can take it.
+    fn offer(&mut self, outgoing: &Outgoing<'_>, now_ms: i64, sent: &mut Sent) -> Fate {
+        let Outgoing {
+            message,
+            ref terms,
+            position,
+            delivery,
+        } = *outgoing;
+        let dup = position.is_some() && delivery.is_some_and(|delivery| delivery.redelivered);
+        if !dup
+            && message
+                .expires_at_ms
+                .is_some_and(|at_ms| at_ms.saturating_add(EXPIRY_GRACE_MS) <= now_ms)
+        {
+            return Fate::Done;
+        }
+        let is_marked = terms.qos == Qos::ExactlyOnce && self.subscriptions.is_stored;
+        let mark = position
+            .filter(|_| is_marked)
+            .map_or(0, |position| mark(position, message));
+        let offer = Offer {
+            qos: terms.qos,
+            position,
+            mark,
+        };
+        let packet_id = match (terms.qos != Qos::AtMostOnce).then(|| self.outbound.decide(offer)) {
+            None => 0,
+            Some(Decision::Send(packet_id)) => packet_id,
+            Some(Decision::Skip) => return Fate::Done,
+            Some(Decision::Wait) => return Fate::Later,
+            Some(Decision::ReleaseFirst(packet_id)) => {
+                self.encoder.ack(
+                    AckKind::PubRel,
+                    packet_id,
+                    Reason::SUCCESS,
+                    "",
+                    self.output.buffer(),
+                );
+                return Fate::Later;
+            }
+        };
+        let topic = names::deliverable(&message.topic);
+        let (topic, alias) = self.aliases.shorten(&topic);
+        let head = PublishHead {
+            dup,
+            qos: terms.qos,
+            retain: terms.retain,
+            topic,
+            packet_id,
+            alias,
+            expiry_s: message.expiry_s(now_ms),
+            subscription_ids: &terms.ids,
+            forwarded: &message.forwarded,
+        };
+        let (version, payload) = (self.encoder.version, &message.payload);
+        if head.packet_len(version, payload.len()) > self.encoder.packet_bytes_max {
+            self.mqtt.metrics.messages_dropped.inc();
+            return Fate::TooLarge;
+        }
+        head.write(version, payload.len(), self.output.buffer());
+        self.output.push_payload(payload, delivery);
+        self.aliases.sent(topic, alias);
+        sent.count(packet_id == 0, dup);
+        if packet_id == 0 {
+            return Fate::Done;
+        }
+        self.outbound
+            .sent(packet_id, offer, delivery.map(|delivery| delivery.receipt));
+        Fate::InFlight
+    }
+
+    pub(super) fn take_pub_ack(&mut self, ack: &Ack) {
+        let receipt = self.outbound.acknowledged(ack.packet_id);
+        self.settle(receipt, ack.reason);
+    }
+
+    pub(super) fn take_pub_rec(&mut self, ack: &Ack) {
+        if ack.reason.is_error() {
+            let receipt = self.outbound.refused(ack.packet_id);
+            return self.settle(receipt, ack.reason);
+        }
+        let (is_known, receipt) = self.outbound.received(ack.packet_id);
+        match self.subscriptions.is_stored {
+            true => self
+                .link
+                .iter_mut()
+                .for_each(|link| link.received.extend(receipt)),
+            false => self.settle(receipt, ack.reason),
+        }
+        let reason = if is_known {
+            Reason::SUCCESS
+        } else {
+            Reason::PACKET_IDENTIFIER_NOT_FOUND
+        };
+        self.encoder.ack(
+            AckKind::PubRel,
+            ack.packet_id,
+            reason,
+            "",
+            self.output.buffer(),
+        );
+    }
+
+    /// A client that answers with an error has the message dead-lettered, as in RabbitMQ.
+    fn settle(&mut self, receipt: Option<Receipt>, reason: Reason) {
+        let (Some(receipt), Some(link)) = (receipt, &mut self.link) else {
+            return;
+        };
+        match reason.is_error() {
+            true => consumer::settle(
+                &mut link.session,
+                [receipt].into_iter(),
+                Outcome::Reject,
+                &self.client.front.metrics,
+            ),
+            false => link.acknowledged.push(receipt),
+        }
+    }
+
+    /// Acknowledges the messages that have had their PUBREC, and waits until the session's queue has heard of it. After the
+    /// PUBREL the client would take a redelivery for a new message.
+    pub(super) async fn settle_received(&mut self) -> Result<(), End> {
+        let Some(link) = self.link.as_mut().filter(|link| !link.received.is_empty()) else {
+            return Ok(());
+        };
+        link.acknowledged.extend(&link.received);
+        link.flush(&self.client.front.metrics);
+        if let Some(queue) = link
+            .session_queue()
+            .map(|consuming| consuming.queue.clone())
+        {
+            let answered = link.session.stats(&queue).await;
+            answered.map_err(|error| violation(Outage::of(&queue, "acknowledging in", &error)))?;
+        }
+        link.received.clear();
+        Ok(())
+    }
+}
+
+/// The same on every broker. The content counts too, since a restored queue may use its positions again.
+fn mark(position: u64, message: &Message) -> u64 {
+    let mut hasher = SipHasher13::new();
+    hasher.write(&position.to_be_bytes());
+    hasher.write(message.topic.as_bytes());
+    hasher.write(&message.payload);
+    hasher.finish().max(1)
+}

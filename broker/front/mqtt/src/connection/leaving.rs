@@ -1,0 +1,222 @@
+//! The end of a connection: its last acknowledgements, its queues, and the word to its coordinator.
+//!
+//! A connection that takes the session over waits for all of this. So it finds the state of QoS 2 complete, and the
+//! unacknowledged messages back at the head of the queue.
+
+use std::time::Duration;
+
+use broker_vhost::leaving::{GIVE_UP_TIMEOUT, give_up_queues};
+use broker_vhost::topology;
+use mqtt_wire::{ConnAck, Disconnect, Reason};
+use tokio::time::{sleep, timeout};
+use tokio_util::sync::CancellationToken;
+
+use super::resuming::Refusal;
+use super::{Connection, End};
+use crate::sessions::Command;
+
+/// How long a connection that ends waits for the confirms of its publishes, and for each later step.
+const STEP_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// A stopping broker closes about so many connections in a second, and all within [`DRAIN_MAX`].
+const DRAINED_PER_SECOND: u64 = 2_000;
+const DRAIN_MAX: Duration = Duration::from_secs(5);
+
+/// Spreads the ends of a stopping broker's connections, so that their clients do not all reconnect at once.
+pub(super) async fn await_turn(random: u64, connections: i64) {
+    let span = Duration::from_millis(connections.unsigned_abs() * 1_000 / DRAINED_PER_SECOND)
+        .min(DRAIN_MAX);
+    sleep(span * u32::try_from(random % 1_000).unwrap_or_default() / 1_000).await;
+}
+
+impl Connection {
+    pub(super) fn take_disconnect(&self, disconnect: &Disconnect) -> End {
+        if self.expiry_s == 0
+            && disconnect
+                .session_expiry_s
+                .is_some_and(|seconds| seconds > 0)
+        {
+            return End::refused(
+                Reason::PROTOCOL_ERROR,
+                "DISCONNECT cannot give an expiry to a session that has none",
+            );
+        }
+        End::Left {
+            sends_will: disconnect.reason != Reason::NORMAL_DISCONNECTION,
+            expiry_s: disconnect
+                .session_expiry_s
+                .map(|seconds| seconds.min(self.mqtt.config.session_expiry_max_s)),
+        }
+    }
+
+    pub(super) async fn leave(mut self: Box<Self>, end: End, stop: &CancellationToken) {
+        self.report(&end);
+        let _in_time = timeout(STEP_TIMEOUT, Box::pin(self.finish_publishes()))
+            .await
+            .is_ok();
+        let is_saved = matches!(
+            timeout(STEP_TIMEOUT, Box::pin(self.commit())).await,
+            Ok(Ok(()))
+        );
+        if let End::Refused(violation) = &end {
+            self.encoder
+                .disconnect(violation.reason, &violation.text, self.output.buffer());
+        }
+        let mut output = self.output.take_last();
+        if !is_saved {
+            output.clear();
+        }
+        let (sends_will, expiry_s) = match end {
+            End::Left {
+                sends_will,
+                expiry_s,
+            } => (sends_will, expiry_s.unwrap_or(self.expiry_s)),
+            _ => (true, self.expiry_s),
+        };
+        match timeout(STEP_TIMEOUT, Box::pin(self.release_queue(expiry_s))).await {
+            Ok(Ok(())) => {}
+            failed => {
+                tracing::debug!(client_id = ?self.client_id, ?failed, "the queue of an MQTT session keeps its former expiry")
+            }
+        }
+        let flights = self.subscriptions.is_stored.then(|| self.flights());
+        let command = Command::Disconnect {
+            connection: self.number,
+            expiry_s,
+            sends_will,
+            flights,
+        };
+        self.close(output, Some(command), stop).await;
+    }
+
+    /// After a CONNECT that has failed.
+    pub(super) async fn leave_refused(
+        mut self: Box<Self>,
+        refusal: Refusal,
+        stop: &CancellationToken,
+    ) {
+        let Refusal {
+            violation,
+            expiry_s,
+        } = refusal;
+        tracing::info!(client_id = ?self.client_id, reason = ?violation.text, "MQTT connection refused");
+        self.encoder.conn_ack(
+            &ConnAck::refusal(violation.reason, &violation.text),
+            self.output.buffer(),
+        );
+        let (connection, output) = (self.number, self.output.take_last());
+        let command = expiry_s.map(|expiry_s| Command::Disconnect {
+            connection,
+            expiry_s,
+            sends_will: false,
+            flights: None,
+        });
+        self.close(output, command, stop).await;
+    }
+
+    fn report(&self, end: &End) {
+        let (peer, client_id) = (
+            self.client.access.permissions.origin.address,
+            &self.client_id,
+        );
+        match end {
+            End::Left { .. } => {}
+            End::Lost(error) => tracing::debug!(%peer, ?client_id, %error, "MQTT connection lost"),
+            End::Refused(violation) if violation.reason == Reason::SERVER_SHUTTING_DOWN => {}
+            End::Refused(violation) => {
+                self.mqtt.metrics.connection_errors.inc();
+                tracing::info!(%peer, ?client_id, reason = ?violation.text, "MQTT connection closed");
+            }
+        }
+    }
+
+    /// A publish of QoS 2 that is confirmed now is not published again when the client resends it.
+    async fn finish_publishes(&mut self) {
+        let _is_released = self.release_held().await.is_ok();
+        self.flush();
+        while self.answer_publishes().is_ok() && !self.inbound.is_empty() {
+            let events = self.link().events.recv().await;
+            let _is_consuming = self.take_events(events).is_ok();
+        }
+    }
+
+    /// Gives the unacknowledged messages back to a lasting session's queue, and gives that queue the session's last expiry.
+    async fn release_queue(&mut self, expiry_s: u32) -> Result<(), End> {
+        let Some(link) = self.link.as_mut().filter(|_| self.subscriptions.is_stored) else {
+            return Ok(());
+        };
+        let Some(consumed) = link
+            .session_queue()
+            .map(|consuming| consuming.queue.clone())
+        else {
+            return Ok(());
+        };
+        link.session.close_channel(link.channel);
+        // Answered behind the consumer's leave.
+        let _has_left = link.session.stats(&consumed).await.is_ok();
+        let Some(queue) = self.session_queue().filter(|queue| queue.id == consumed.id) else {
+            return Ok(());
+        };
+        if expiry_s > 0 && expiry_s == self.expiry_s {
+            return Ok(());
+        }
+        // The queue is no longer this connection's if the session was taken from it.
+        self.save(None, None).await?;
+        match expiry_s {
+            0 => Ok(topology::queue::delete_now(&self.client, &queue)
+                .await
+                .map_err(super::end::violation)?),
+            _ => Ok(self.set_expiry(&queue, expiry_s).await?),
+        }
+    }
+
+    /// The command is repeated until a coordinator has it. Otherwise the session would keep an owner that does not exist.
+    async fn close(
+        self: Box<Self>,
+        output: bytes::BytesMut,
+        command: Option<Command>,
+        stop: &CancellationToken,
+    ) {
+        let Self {
+            mqtt,
+            client,
+            key,
+            socket,
+            link,
+            member,
+            tracked,
+            ..
+        } = *self;
+        let consumers = link.as_ref().map_or(0, |link| link.consumers.len());
+        client
+            .front
+            .metrics
+            .consumers
+            .dec_by(i64::try_from(consumers).unwrap_or_default());
+        drop((link, member, tracked));
+        // The client's next connection must not wait until this socket is drained.
+        tokio::spawn(socket.finish(output));
+        if timeout(
+            GIVE_UP_TIMEOUT,
+            Box::pin(give_up_queues(&client, Vec::new())),
+        )
+        .await
+        .is_err()
+        {
+            for queue in &topology::queue::exclusive_queues(&client) {
+                client.front.queues.delete_abandoned(queue);
+            }
+        }
+        let Some(command) = command else {
+            return;
+        };
+        let stopped = async {
+            stop.cancelled().await;
+            sleep(STEP_TIMEOUT).await;
+        };
+        tokio::select! {
+            _ = mqtt.sessions.ask(&key, command) => {}
+            () = stopped => {}
+        }
+    }
+}

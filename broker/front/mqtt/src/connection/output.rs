@@ -1,0 +1,112 @@
+//! The packets that wait for the socket.
+//!
+//! A large payload is not copied whole. It goes out piece by piece, so that many subscribers share its memory.
+
+use std::io;
+use std::time::Duration;
+
+use broker_net::socket::Socket;
+use broker_queue::Delivery;
+use bytes::{Bytes, BytesMut};
+use tokio::time::Instant;
+
+/// No message is added beyond this, and a longer payload is a large one.
+const MESSAGES_BYTES_MAX: usize = 64 << 10;
+
+/// No packet of the client is taken beyond this.
+const ANSWERS_BYTES_MAX: usize = 1 << 20;
+
+#[derive(Default)]
+pub(super) struct Output {
+    head: BytesMut,
+    large: Option<Box<Large>>,
+    pub(super) sent_bytes: u64,
+}
+
+struct Large {
+    rest: Bytes,
+    /// It counts in the memory of the queues.
+    _delivery: Option<Delivery>,
+    after: BytesMut,
+    moved_at: Instant,
+}
+
+impl Output {
+    /// Where the next packet goes.
+    pub(super) fn buffer(&mut self) -> &mut BytesMut {
+        self.large
+            .as_mut()
+            .map_or(&mut self.head, |large| &mut large.after)
+    }
+
+    pub(super) fn push_payload(&mut self, payload: &Bytes, delivery: Option<&Delivery>) {
+        if payload.len() <= MESSAGES_BYTES_MAX || self.large.is_some() {
+            return self.buffer().extend_from_slice(payload);
+        }
+        let large = Large {
+            rest: payload.clone(),
+            _delivery: delivery.cloned(),
+            after: BytesMut::new(),
+            moved_at: Instant::now(),
+        };
+        self.large = Some(Box::new(large));
+    }
+
+    /// The bytes of messages that it takes now.
+    pub(super) fn room(&self) -> usize {
+        match self.large {
+            Some(_) => 0,
+            None => MESSAGES_BYTES_MAX.saturating_sub(self.head.len()),
+        }
+    }
+
+    pub(super) fn takes_answers(&self) -> bool {
+        self.head.len() + self.large.as_ref().map_or(0, |large| large.after.len())
+            < ANSWERS_BYTES_MAX
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.head.is_empty() && self.large.is_none()
+    }
+
+    /// Writes as much as the socket takes, and returns the number of bytes. Never waits.
+    pub(super) fn write(&mut self, socket: &mut Socket) -> io::Result<usize> {
+        let mut written = 0;
+        loop {
+            let before = self.head.len();
+            socket.try_write(&mut self.head)?;
+            written += before - self.head.len();
+            let Some(large) = self.large.as_mut().filter(|_| self.head.is_empty()) else {
+                self.sent_bytes += written as u64;
+                return Ok(written);
+            };
+            large.moved_at = Instant::now();
+            self.head.extend_from_slice(
+                &large
+                    .rest
+                    .split_to(large.rest.len().min(MESSAGES_BYTES_MAX)),
+            );
+            if large.rest.is_empty() {
+                self.head.extend_from_slice(&large.after);
+                self.large = None;
+            }
+        }
+    }
+
+    /// A large payload may hold memory that other subscribers wait for.
+    pub(super) fn stalled(&self, patience: Duration) -> Option<io::Error> {
+        let is_late = self.large.as_ref()?.moved_at.elapsed() > patience;
+        is_late.then(|| {
+            io::Error::new(
+                io::ErrorKind::TimedOut,
+                "the client stopped reading in the middle of a message",
+            )
+        })
+    }
+
+    /// The last bytes of a connection. An unfinished large payload is cut off, with all behind it.
+    pub(super) fn take_last(&mut self) -> BytesMut {
+        self.large = None;
+        self.head.split()
+    }
+}

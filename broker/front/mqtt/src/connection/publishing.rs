@@ -1,0 +1,212 @@
+//! A client's PUBLISH, on its way to the queues and back as an acknowledgement.
+
+use broker_queue::Confirm;
+use broker_runtime::clock::wall_ms;
+use broker_vhost::publish::Routed;
+use broker_vhost::publisher::Publisher;
+use mqtt_wire::{Ack, AckKind, Publish, Qos, Reason, Version, Violation};
+use tokio::time::{Instant, timeout};
+
+use super::end::violation;
+use super::{Connection, End, REST_AFTER};
+use crate::message::Message;
+
+/// A publish that is retained before it is routed, or comes behind such a one.
+pub(super) struct Held {
+    message: Message,
+    /// `None` at QoS 0.
+    number: Option<u64>,
+}
+
+impl Connection {
+    pub(super) async fn await_lease(&mut self) {
+        self.rests_at
+            .get_or_insert_with(|| Instant::now() + REST_AFTER);
+        let publisher = self
+            .publisher
+            .get_or_insert_with(|| Box::new(Publisher::new(&self.client)));
+        publisher.await_lease(&self.client, self.received_at).await;
+    }
+
+    pub(super) fn publish(&mut self, publish: Publish) -> Result<(), End> {
+        let message = Message {
+            topic: self
+                .aliases
+                .resolve(publish.topic.as_str(), publish.alias)?,
+            qos: publish.qos,
+            retain: publish.retain,
+            sender: self.subscriptions.sender(),
+            expires_at_ms: Message::expiry(publish.expiry_s, wall_ms),
+            forwarded: publish.forwarded,
+            payload: publish.payload,
+        };
+        let routed = match self.route(&message) {
+            Err(violation) if !concerns_only_the_message(&violation) => {
+                return Err(violation.into());
+            }
+            routed => routed,
+        };
+        let number = match message.qos {
+            Qos::AtMostOnce => None,
+            qos => match self.inbound.enter(publish.packet_id, qos) {
+                None => return Ok(()),
+                number => number,
+            },
+        };
+        match routed {
+            Err(violation) => return self.refuse(number, violation),
+            Ok(_) if message.retain || !self.held.is_empty() => {
+                self.held.push_back(Held { message, number })
+            }
+            Ok(routed) => self.send(routed, number),
+        }
+        Ok(())
+    }
+
+    /// Stores the retained messages among the held publishes, and then routes them all in their order.
+    pub(super) async fn release_held(&mut self) -> Result<(), End> {
+        if self.held.is_empty() {
+            return Ok(());
+        }
+        self.flush();
+        let retained: Vec<&Message> = self
+            .held
+            .iter()
+            .map(|held| &held.message)
+            .filter(|message| message.retain)
+            .collect();
+        let writing = self.mqtt.retained.write(&self.client.vhost, retained);
+        let mut refusals = timeout(self.client.front.config.operation_timeout, writing)
+            .await?
+            .into_iter();
+        // A subscriber that has missed the write was bound before now.
+        self.received_at = Instant::now();
+        self.await_lease().await;
+        let mut outcome = Ok(());
+        for Held { message, number } in std::mem::take(&mut self.held) {
+            let routed = match message.retain.then(|| refusals.next()).flatten().flatten() {
+                Some(full) => Err(Violation::new(Reason::QUOTA_EXCEEDED, full.to_string())),
+                None => self.route(&message),
+            };
+            match routed {
+                Ok(mut routed) => {
+                    // It is kept for later subscribers, so it must raise no alert.
+                    routed.is_unroutable &= !message.retain;
+                    self.send(routed, number);
+                }
+                Err(violation) => outcome = outcome.and(self.refuse(number, violation)),
+            }
+        }
+        outcome
+    }
+
+    fn route(&mut self, message: &Message) -> Result<Routed, Violation> {
+        let publisher = self
+            .publisher
+            .get_or_insert_with(|| Box::new(Publisher::new(&self.client)));
+        message
+            .route((&self.client, publisher), &self.mqtt.config.exchange)
+            .map_err(violation)
+    }
+
+    fn send(&mut self, routed: Routed, number: Option<u64>) {
+        if let Some(number) =
+            number.filter(|_| routed.to.queues.is_empty() && routed.to.later.is_none())
+        {
+            self.inbound.note_no_subscribers(number);
+        }
+        self.link();
+        if let (Some(publisher), Some(link)) = (&mut self.publisher, &mut self.link) {
+            publisher.send(
+                &self.client,
+                &mut link.session,
+                link.channel,
+                number,
+                routed,
+            );
+        }
+    }
+
+    /// Only an acknowledgement of MQTT 5 can carry a refusal. Any other client loses its connection.
+    fn refuse(&mut self, number: Option<u64>, violation: Violation) -> Result<(), End> {
+        self.client.front.metrics.messages_refused.inc();
+        let is_in_answer = concerns_only_the_message(&violation);
+        let reason = if is_in_answer {
+            violation.reason
+        } else {
+            Reason::UNSPECIFIED_ERROR
+        };
+        number.inspect(|number| self.inbound.refuse(*number, reason, &violation.text));
+        match is_in_answer && number.is_some() && self.encoder.version == Version::V5 {
+            true => Ok(()),
+            false => Err(violation.into()),
+        }
+    }
+
+    pub(super) fn take_confirms(&mut self, confirms: &[Confirm]) {
+        let mut refused = 0;
+        for confirm in confirms {
+            if confirm.ack {
+                self.inbound.confirm(confirm.seq);
+            } else {
+                let text = "a queue has refused the message: it is full or not available";
+                self.inbound
+                    .refuse(confirm.seq, Reason::IMPLEMENTATION_SPECIFIC_ERROR, text);
+                refused += 1;
+            }
+        }
+        let metrics = &self.client.front.metrics;
+        metrics
+            .messages_confirmed
+            .inc_by(confirms.len() as u64 - refused);
+        metrics.messages_refused.inc_by(refused);
+    }
+
+    /// Puts the acknowledgements that are due into the output.
+    pub(super) fn answer_publishes(&mut self) -> Result<(), End> {
+        while let Some(answer) = self.inbound.next_answer() {
+            let kind = if answer.qos == Qos::ExactlyOnce {
+                AckKind::PubRec
+            } else {
+                AckKind::PubAck
+            };
+            let text = answer.text.as_deref().unwrap_or_default();
+            if !self.encoder.ack(
+                kind,
+                answer.packet_id,
+                answer.reason,
+                text,
+                self.output.buffer(),
+            ) {
+                self.inbound.stop_answering();
+                return Err(End::refused(answer.reason, text.to_owned()));
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn take_pub_rel(&mut self, ack: &Ack) {
+        let reason = if self.inbound.release(ack.packet_id) {
+            Reason::SUCCESS
+        } else {
+            Reason::PACKET_IDENTIFIER_NOT_FOUND
+        };
+        self.encoder.ack(
+            AckKind::PubComp,
+            ack.packet_id,
+            reason,
+            "",
+            self.output.buffer(),
+        );
+    }
+}
+
+/// Whether the connection can go on after this refusal of a publish.
+fn concerns_only_the_message(violation: &Violation) -> bool {
+    [
+        Reason::PAYLOAD_FORMAT_INVALID,
+        Reason::QUOTA_EXCEEDED,
+        Reason::IMPLEMENTATION_SPECIFIC_ERROR,
+    ]
+    .contains(&violation.reason)
+}

@@ -1,0 +1,207 @@
+//! SUBSCRIBE and UNSUBSCRIBE, and the rights that a subscription needs.
+
+use broker_vhost::access::{Denied, Resource};
+use machine::access::Action;
+use mqtt_wire::topic::Filter;
+use mqtt_wire::{Reason, RetainHandling, Subscribe, Unsubscribe, Violation};
+
+use super::end::violation;
+use super::{Connection, End, Replay};
+use crate::names;
+use crate::subscriptions::{Source, Subscription};
+
+impl Connection {
+    /// A refusal for want of rights also ends the connection, as in RabbitMQ.
+    pub(super) async fn subscribe(&mut self, subscribe: &Subscribe) -> Result<(), End> {
+        let mut wanted = self.subscriptions.clone();
+        let (mut reasons, mut accepted, mut replays) = (Vec::new(), Vec::new(), Vec::new());
+        let mut refusal: Option<Violation> = None;
+        for asked in &subscribe.subscriptions {
+            let denial = refusal
+                .clone()
+                .filter(|refusal| refusal.reason == Reason::NOT_AUTHORIZED);
+            let judged = denial.map_or_else(
+                || self.judge(asked, subscribe.subscription_id, &wanted.all),
+                Err,
+            );
+            let subscription = match judged {
+                Ok(subscription) => subscription,
+                Err(violation) => {
+                    reasons.push(violation.reason);
+                    refusal = Some(violation);
+                    continue;
+                }
+            };
+            let is_new = wanted
+                .get(subscription.group.as_deref(), &subscription.filter)
+                .is_none();
+            let wants_retained = match asked.retain_handling {
+                RetainHandling::Always => true,
+                RetainHandling::IfNew => is_new,
+                RetainHandling::Never => false,
+            };
+            if wants_retained && subscription.group.is_none() {
+                replays.push(Replay::of(&subscription));
+            }
+            reasons.push(Reason::granted(asked.qos));
+            if !accepted.contains(&subscription) {
+                accepted.push(subscription.clone());
+            }
+            wanted.insert(subscription);
+        }
+        if let Err(failure) = self.provide(&accepted).await {
+            let granted = reasons.iter_mut().filter(|reason| !reason.is_error());
+            granted.for_each(|reason| *reason = Reason::IMPLEMENTATION_SPECIFIC_ERROR);
+            self.encoder.sub_ack(
+                subscribe.packet_id,
+                &reasons,
+                &failure.text,
+                self.output.buffer(),
+            );
+            return Err(failure.into());
+        }
+        self.replace_subscriptions(wanted.all).await?;
+        if !replays.is_empty() {
+            self.mqtt.retained.await_complete().await;
+        }
+        for replay in replays {
+            self.replays
+                .retain(|earlier| earlier.filter() != replay.filter());
+            self.replays.push_back(replay);
+        }
+        let text = refusal.as_ref().map_or("", |refusal| &refusal.text);
+        self.encoder
+            .sub_ack(subscribe.packet_id, &reasons, text, self.output.buffer());
+        refusal
+            .filter(|refusal| refusal.reason == Reason::NOT_AUTHORIZED)
+            .map_or(Ok(()), |denial| Err(denial.into()))
+    }
+
+    pub(super) async fn unsubscribe(&mut self, unsubscribe: &Unsubscribe) -> Result<(), End> {
+        let mut wanted = self.subscriptions.all.clone();
+        let mut remove = |filter: &mqtt_wire::Text| {
+            let filter = Filter::parse(filter.as_str()).ok()?;
+            let at = wanted
+                .iter()
+                .position(|known| known.is(filter.group, filter.pattern))?;
+            Some(wanted.remove(at))
+        };
+        let reason =
+            |filter| remove(filter).map_or(Reason::NO_SUBSCRIPTION_EXISTED, |_| Reason::SUCCESS);
+        let reasons: Vec<Reason> = unsubscribe.filters.iter().map(reason).collect();
+        self.replace_subscriptions(wanted).await?;
+        self.replays
+            .retain(|replay| self.subscriptions.get(None, replay.filter()).is_some());
+        self.encoder
+            .unsub_ack(unsubscribe.packet_id, &reasons, "", self.output.buffer());
+        Ok(())
+    }
+
+    /// A binding is made before its subscription is saved, and removed after. A spare binding does no harm.
+    async fn replace_subscriptions(&mut self, wanted: Vec<Subscription>) -> Result<(), End> {
+        if wanted == self.subscriptions.all {
+            return Ok(());
+        }
+        if self.subscriptions.is_stored {
+            self.save(Some(wanted.clone()), None).await?;
+        }
+        let mut former = std::mem::replace(&mut self.subscriptions.all, wanted);
+        former.retain(|subscription| !self.subscriptions.all.contains(subscription));
+        if !former.is_empty() {
+            self.withdraw(&former).await?;
+        }
+        Ok(())
+    }
+
+    fn judge(
+        &self,
+        asked: &mqtt_wire::Subscription,
+        id: Option<u32>,
+        present: &[Subscription],
+    ) -> Result<Subscription, Violation> {
+        let filter = Filter::parse(asked.filter.as_str())?;
+        let queue = filter
+            .group
+            .map(|group| names::group_queue(group, filter.pattern));
+        let has_line_break = queue
+            .as_ref()
+            .is_some_and(|name| name.contains(['\r', '\n']));
+        if has_line_break
+            || queue.map_or(filter.pattern.len(), |name| name.len()) > names::BYTES_MAX
+        {
+            let text = format!(
+                "a filter has at most {} bytes; a shared one has 4 fewer, and no line break",
+                names::BYTES_MAX
+            );
+            return Err(Violation::new(Reason::TOPIC_FILTER_INVALID, text));
+        }
+        let max = self.mqtt.config.subscriptions_max;
+        if present.len() >= max
+            && !present
+                .iter()
+                .any(|known| known.is(filter.group, filter.pattern))
+        {
+            let text = format!(
+                "the session has its limit of {max} subscriptions; raise millrace.mqtt.subscriptions.max"
+            );
+            return Err(Violation::new(Reason::QUOTA_EXCEEDED, text));
+        }
+        let subscription = Subscription {
+            filter: filter.pattern.into(),
+            group: filter.group.map(Box::from),
+            qos: asked.qos.number(),
+            no_local: asked.no_local,
+            retain_as_published: asked.retain_as_published,
+            id,
+        };
+        self.may_subscribe(
+            &subscription,
+            &[Action::Configure, Action::Write, Action::Read],
+        )
+        .map_err(violation)?;
+        Ok(subscription)
+    }
+
+    /// The rights that RabbitMQ asks for, also where no queue or binding has to be made.
+    fn may_subscribe(
+        &self,
+        subscription: &Subscription,
+        on_queue: &[Action],
+    ) -> Result<(), Denied> {
+        let queue = match (self.subscriptions.source(subscription), &subscription.group) {
+            (Source::FanOut, _) => names::fan_out_permission(&self.client_id),
+            (_, Some(group)) => names::group_queue(group, &subscription.filter),
+            (_, None) => names::session_queue(&self.client_id),
+        };
+        let (client, vhost, exchange) = (
+            &self.client,
+            self.client.vhost(),
+            &self.mqtt.config.exchange,
+        );
+        for action in on_queue {
+            client.may_in(&vhost, *action, Resource::Queue(&queue))?;
+        }
+        client.may_in(&vhost, Action::Read, Resource::Exchange(exchange))?;
+        let key = names::binding_key(&subscription.filter);
+        vhost.exchanges.get(exchange).map_or(Ok(()), |exchange| {
+            client.may_by_topic(&vhost, Action::Read, exchange, &key)
+        })
+    }
+
+    /// Whether the user may still receive by each subscription.
+    pub(super) fn check_subscriptions(&self) -> Result<(), Violation> {
+        let mut all = self.subscriptions.all.iter();
+        all.try_for_each(|subscription| self.may_subscribe(subscription, &[Action::Read]))
+            .map_err(violation)?;
+        let mut consumers = self.link.iter().flat_map(|link| &link.consumers);
+        consumers
+            .try_for_each(|consuming| self.client.may_consume(&consuming.queue))
+            .map_err(violation)
+    }
+
+    /// A user, a permission or an ACL has changed.
+    pub(super) fn review_access(&mut self) -> Result<(), End> {
+        self.revocation.review(&self.client)?;
+        Ok(self.check_subscriptions()?)
+    }
+}

@@ -1,0 +1,273 @@
+//! Deliveries with QoS 1 and 2 that the client has not finished, and their packet ids.
+//!
+//! A message of the session's queue takes its id from its position, so every broker resends it with the same id and nothing
+//! is stored for QoS 1. Retained messages and those of groups are never resent, and take the upper half of the ids.
+//!
+//! For QoS 2 a lasting session is saved before the PUBLISH and before the PUBREL. A client remembers an id until its PUBREL,
+//! and would take another message with that id for a repeat. So an id whose message does not come back gets a PUBREL
+//! before it is used again.
+
+#[cfg(test)]
+mod tests;
+
+use mqtt_wire::Qos;
+use serde::{Deserialize, Serialize};
+
+/// The ids from 1 up to this belong to the session's queue.
+const QUEUE_IDS: u16 = 0x7fff;
+
+/// Marks of released messages that a session keeps over its connections.
+const RELEASED_MARKS_MAX: usize = 256;
+
+/// A delivery with QoS 2, as the coordinator stores it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Stored {
+    id: u16,
+    /// Tells its message from all others.
+    mark: u64,
+    is_released: bool,
+}
+
+/// What a session stores of its deliveries.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Saved {
+    flights: Vec<Stored>,
+    /// The client has these messages, and their queue may not have heard so.
+    released_marks: Vec<u64>,
+}
+
+/// `R` is the receipt of a queue's delivery.
+#[derive(Debug)]
+pub(crate) struct Outbound<R> {
+    window: u16,
+    flights: Vec<Flight<R>>,
+    /// Sent on an earlier connection, without a PUBREC. The queue may deliver them again.
+    reserved: Vec<Stored>,
+    released_marks: Vec<u64>,
+    last_other_id: u16,
+    is_changed: bool,
+}
+
+#[derive(Debug)]
+struct Flight<R> {
+    id: u16,
+    mark: u64,
+    receipt: Option<R>,
+    stage: Stage,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Stage {
+    AwaitsPubAck,
+    AwaitsPubRec,
+    AwaitsPubComp,
+}
+
+/// A message that is to be sent.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Offer {
+    pub(crate) qos: Qos,
+    /// In the session's queue. `None` for a message from elsewhere.
+    pub(crate) position: Option<u64>,
+    /// Needed for QoS 2 only.
+    pub(crate) mark: u64,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Decision {
+    /// With this id. The caller then calls [`Outbound::sent`], or gives the message up.
+    Send(u16),
+    /// Until the client has acknowledged another one.
+    Wait,
+    /// The caller sends a PUBREL with this id, and waits.
+    ReleaseFirst(u16),
+    /// The client has it already. The caller acknowledges it to the queue.
+    Skip,
+}
+
+impl Saved {
+    pub(crate) fn is_empty(&self) -> bool {
+        self.flights.is_empty() && self.released_marks.is_empty()
+    }
+}
+
+impl<R> Outbound<R> {
+    /// Also returns the ids whose PUBREL is due.
+    pub(crate) fn resumed(window: u16, saved: Saved) -> (Self, Vec<u16>) {
+        let mut outbound = Self {
+            window: window.min(QUEUE_IDS),
+            flights: Vec::new(),
+            reserved: Vec::new(),
+            released_marks: saved.released_marks,
+            last_other_id: QUEUE_IDS,
+            is_changed: false,
+        };
+        for stored in saved.flights {
+            if stored.is_released || stored.id > QUEUE_IDS {
+                outbound.release(stored, stored.is_released);
+            } else {
+                outbound.reserved.push(stored);
+            }
+        }
+        let due = outbound.flights.iter().map(|flight| flight.id).collect();
+        (outbound, due)
+    }
+
+    pub(crate) fn window(&self) -> u16 {
+        self.window
+    }
+
+    pub(crate) fn len(&self) -> usize {
+        self.flights.len()
+    }
+
+    pub(crate) fn has_room(&self) -> bool {
+        self.flights.len() < usize::from(self.window)
+    }
+
+    pub(crate) fn decide(&mut self, offer: Offer) -> Decision {
+        let is_exact = offer.qos == Qos::ExactlyOnce;
+        let mut marks = self.released_marks.iter();
+        if let Some(at) =
+            marks.position(|mark| is_exact && offer.position.is_some() && *mark == offer.mark)
+        {
+            self.released_marks.remove(at);
+            return Decision::Skip;
+        }
+        if !self.has_room() {
+            return Decision::Wait;
+        }
+        let Some(position) = offer.position else {
+            return Decision::Send(self.other_id());
+        };
+        let id = 1 + u16::try_from(position % u64::from(QUEUE_IDS)).unwrap_or_default();
+        if self.flights.iter().any(|flight| flight.id == id) {
+            return Decision::Wait;
+        }
+        let is_other =
+            |stored: &Stored| stored.id == id && !(is_exact && stored.mark == offer.mark);
+        match self.reserved.iter().position(is_other) {
+            Some(at) => {
+                let stored = self.reserved.swap_remove(at);
+                self.release(stored, false);
+                Decision::ReleaseFirst(id)
+            }
+            None => Decision::Send(id),
+        }
+    }
+
+    pub(crate) fn sent(&mut self, id: u16, offer: Offer, receipt: Option<R>) {
+        let is_exact = offer.qos == Qos::ExactlyOnce;
+        self.reserved.retain(|stored| stored.id != id);
+        self.is_changed |= is_exact;
+        let stage = if is_exact {
+            Stage::AwaitsPubRec
+        } else {
+            Stage::AwaitsPubAck
+        };
+        self.flights.push(Flight {
+            id,
+            mark: offer.mark,
+            receipt,
+            stage,
+        });
+    }
+
+    /// PUBACK. Returns the receipt to settle.
+    pub(crate) fn acknowledged(&mut self, id: u16) -> Option<R> {
+        self.remove(id, Stage::AwaitsPubAck)
+    }
+
+    /// A PUBREC with an error, which ends the delivery. Returns the receipt to settle.
+    pub(crate) fn refused(&mut self, id: u16) -> Option<R> {
+        self.remove(id, Stage::AwaitsPubRec)
+    }
+
+    /// PUBREC. Returns whether the id is known, and the receipt to settle once the session is saved.
+    pub(crate) fn received(&mut self, id: u16) -> (bool, Option<R>) {
+        if let Some(at) = self.reserved.iter().position(|stored| stored.id == id) {
+            let stored = self.reserved.swap_remove(at);
+            self.release(stored, true);
+            self.is_changed = true;
+            return (true, None);
+        }
+        let mut flights = self.flights.iter_mut();
+        let Some(flight) =
+            flights.find(|flight| flight.id == id && flight.stage != Stage::AwaitsPubAck)
+        else {
+            return (false, None);
+        };
+        self.is_changed |= flight.stage == Stage::AwaitsPubRec;
+        flight.stage = Stage::AwaitsPubComp;
+        (true, flight.receipt.take())
+    }
+
+    /// PUBCOMP. It needs no save: a repeated PUBREL does no harm.
+    pub(crate) fn completed(&mut self, id: u16) {
+        self.remove(id, Stage::AwaitsPubComp);
+    }
+
+    /// Whether a lasting session must be saved before the client gets more output.
+    pub(crate) fn is_changed(&self) -> bool {
+        self.is_changed
+    }
+
+    pub(crate) fn mark_as_saved(&mut self) {
+        self.is_changed = false;
+    }
+
+    pub(crate) fn saved(&self) -> Saved {
+        let exact = self
+            .flights
+            .iter()
+            .filter(|flight| flight.stage != Stage::AwaitsPubAck);
+        let flights = exact.map(|flight| Stored {
+            id: flight.id,
+            mark: flight.mark,
+            is_released: flight.stage == Stage::AwaitsPubComp,
+        });
+        Saved {
+            flights: self.reserved.iter().copied().chain(flights).collect(),
+            released_marks: self.released_marks.clone(),
+        }
+    }
+
+    /// `has_arrived` is whether the client has said that it has the message. Otherwise the flight gets no mark, so that its
+    /// message is not skipped.
+    fn release(&mut self, stored: Stored, has_arrived: bool) {
+        let mark = if has_arrived { stored.mark } else { 0 };
+        if mark != 0 && !self.released_marks.contains(&mark) {
+            let excess = (self.released_marks.len() + 1).saturating_sub(RELEASED_MARKS_MAX);
+            self.released_marks.drain(..excess);
+            self.released_marks.push(mark);
+        }
+        self.flights.push(Flight {
+            id: stored.id,
+            mark,
+            receipt: None,
+            stage: Stage::AwaitsPubComp,
+        });
+    }
+
+    fn remove(&mut self, id: u16, stage: Stage) -> Option<R> {
+        let at = self
+            .flights
+            .iter()
+            .position(|flight| flight.id == id && flight.stage == stage)?;
+        self.flights.remove(at).receipt
+    }
+
+    /// The window is smaller than the number of these ids, so one is free.
+    fn other_id(&mut self) -> u16 {
+        loop {
+            self.last_other_id = self.last_other_id.checked_add(1).unwrap_or(QUEUE_IDS + 1);
+            if self
+                .flights
+                .iter()
+                .all(|flight| flight.id != self.last_other_id)
+            {
+                return self.last_other_id;
+            }
+        }
+    }
+}

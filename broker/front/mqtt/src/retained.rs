@@ -1,0 +1,278 @@
+//! Retained messages: a compacted internal topic, and this broker's index of it.
+//!
+//! A publisher's message is committed to the topic before it is routed. A subscriber is bound before its broker reads the topic
+//! to its end. So a subscriber gets each retained message from the index or live, whichever brokers the two use.
+//!
+//! Only the topic's leader writes to it. That makes the limits exact, and the tombstone of an expired message cannot hit a newer one.
+
+mod coordinator;
+mod index;
+mod record;
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use broker_coordinator::runtime::Runtime;
+use broker_partition::Roster;
+use broker_partition::leaders::Leaders;
+use broker_peer::Mesh;
+use broker_runtime::clock::wall_ms;
+use broker_vhost::Front;
+use bytes::Bytes;
+use machine::metadata::MQTT_RETAINED_TOPIC;
+use model::{Offset, TopicPartition};
+use parking_lot::RwLock;
+use prometheus_client::metrics::gauge::Gauge;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
+use tokio::time::{Instant, timeout};
+
+use self::coordinator::{Coordinator, Limits};
+pub(crate) use self::coordinator::{Full, Write};
+use self::index::Index;
+pub(crate) use self::index::{Found, Next, Search};
+use crate::Config;
+use crate::message::Message;
+use crate::remote::{self, Question};
+
+/// How often a broker reads on without a subscriber, so that it sees each tombstone before compaction removes that.
+const FOLLOW_INTERVAL: Duration = Duration::from_secs(5);
+
+/// How long a subscriber waits for the writes that this broker has under way.
+const WRITES_TIMEOUT: Duration = Duration::from_secs(2);
+
+const READ_BYTES_MAX: usize = 1 << 20;
+
+/// Payloads in the index may take this part of the memory of the queues. The others are read from the topic.
+const MEMORY_DIVISOR: usize = 16;
+
+/// Bytes of large payloads that were read from the topic and are not on a socket yet.
+const LOADED_BYTES_MAX: u32 = 64 << 20;
+const LARGE_BYTES: u32 = 64 << 10;
+
+pub(crate) struct Retained {
+    metadata: broker_metadata::Handle,
+    leaders: Leaders,
+    runtime: Runtime<Coordinator>,
+    mesh: Mesh,
+    index: RwLock<Index>,
+    reading: tokio::sync::Mutex<Reading>,
+    writes: watch::Sender<Writes>,
+    loaded_bytes: Arc<Semaphore>,
+    count: Gauge,
+}
+
+#[derive(Default)]
+struct Reading {
+    partition: Option<TopicPartition>,
+    next: Offset,
+    /// The index has every message that was committed before this time.
+    complete_at: Option<Instant>,
+}
+
+/// This broker's writes, by number.
+#[derive(Default)]
+struct Writes {
+    last: u64,
+    under_way: BTreeSet<u64>,
+}
+
+struct UnderWay<'a>(&'a watch::Sender<Writes>, u64);
+
+impl Drop for UnderWay<'_> {
+    fn drop(&mut self) {
+        self.0
+            .send_if_modified(|writes| writes.under_way.remove(&self.1));
+    }
+}
+
+/// A value that counts among the loaded bytes.
+struct Loaded {
+    value: Bytes,
+    _permit: OwnedSemaphorePermit,
+}
+
+impl AsRef<[u8]> for Loaded {
+    fn as_ref(&self) -> &[u8] {
+        &self.value
+    }
+}
+
+impl Retained {
+    pub(crate) fn start(
+        config: &Config,
+        front: &Front,
+        (mesh, roster, leaders): (Mesh, Roster, Leaders),
+        count: Gauge,
+    ) -> Arc<Self> {
+        let limits = Limits {
+            messages_max: config.retained_max as u64,
+            bytes_max: config.retained_bytes_max,
+        };
+        Arc::new(Self {
+            metadata: front.metadata.clone(),
+            leaders,
+            runtime: Runtime::start(
+                limits,
+                config.retained_topic(),
+                front.metadata.clone(),
+                roster,
+            ),
+            mesh,
+            index: RwLock::new(Index::new(front.queues.memory_bytes_max() / MEMORY_DIVISOR)),
+            reading: tokio::sync::Mutex::default(),
+            writes: watch::Sender::default(),
+            loaded_bytes: Arc::new(Semaphore::new(LOADED_BYTES_MAX as usize)),
+            count,
+        })
+    }
+
+    /// Stores messages. An empty payload deletes its topic's. Returns each one's refusal when the ISR has the others.
+    /// The caller sets the deadline.
+    pub(crate) async fn write<'a>(
+        &self,
+        vhost: &Arc<str>,
+        messages: impl IntoIterator<Item = &'a Message>,
+    ) -> Vec<Option<Full>> {
+        let write = |message: &Message| Write {
+            topic: message.topic.clone(),
+            value: record::value(message),
+        };
+        let writes: Vec<Write> = messages.into_iter().map(write).collect();
+        let mut under_way = UnderWay(&self.writes, 0);
+        self.writes.send_if_modified(|writes| {
+            writes.last += 1;
+            under_way.1 = writes.last;
+            writes.under_way.insert(writes.last);
+            false
+        });
+        let question = |writes| Question::Retain {
+            vhost: vhost.clone(),
+            writes,
+        };
+        remote::ask(&self.runtime, &self.mesh, vhost, writes, question).await
+    }
+
+    /// For another broker. `None` if this one is not the coordinator.
+    pub(crate) async fn answer(
+        &self,
+        vhost: &Arc<str>,
+        writes: Vec<Write>,
+    ) -> Option<Vec<Option<Full>>> {
+        self.runtime.submit(vhost, writes).await.ok()
+    }
+
+    /// Makes the index show every message that was acknowledged before the call. The caller sets the deadline.
+    pub(crate) async fn await_complete(&self) {
+        // A publish with QoS 0 has no acknowledgement, and its client still expects the next subscriber to find it.
+        let mut writes = self.writes.subscribe();
+        let last = writes.borrow().last;
+        let written =
+            writes.wait_for(|writes| writes.under_way.first().is_none_or(|first| *first > last));
+        let _in_time = timeout(WRITES_TIMEOUT, written).await.is_ok();
+        self.catch_up().await;
+    }
+
+    /// The next message of `search`.
+    pub(crate) fn next(&self, vhost: &str, search: &mut Search) -> Next {
+        self.index.read().next(vhost, search, wall_ms())
+    }
+
+    /// `None` if the topic has a later message by now, which the subscriber gets live.
+    pub(crate) async fn load(&self, found: Found) -> Option<Message> {
+        let value = match found.value {
+            Some(value) => value,
+            None => self.read(found.offset, found.bytes).await?,
+        };
+        record::message(found.topic, value)
+    }
+
+    /// Keeps the index current from the time that the topic exists.
+    pub(crate) async fn follow(&self) {
+        let mut images = self.metadata.watch();
+        while images
+            .wait_for(|image| image.topic_names.contains_key(MQTT_RETAINED_TOPIC))
+            .await
+            .is_ok()
+        {
+            self.catch_up().await;
+            tokio::time::sleep(FOLLOW_INTERVAL).await;
+        }
+    }
+
+    /// Reads the topic to its end. Callers that wait together share one read.
+    async fn catch_up(&self) {
+        let asked_at = Instant::now();
+        let mut reading = self.reading.lock().await;
+        let partition = self.partition();
+        if reading.partition != partition {
+            *reading = Reading {
+                partition,
+                ..Reading::default()
+            };
+            self.index.write().clear();
+        }
+        let Some(partition) =
+            partition.filter(|_| reading.complete_at.is_none_or(|at| at <= asked_at))
+        else {
+            return;
+        };
+        let began = Instant::now();
+        let Ok(ends) = self.leaders.ends(partition).await else {
+            return;
+        };
+        if ends.end < reading.next {
+            // An unclean election or a restore has cut the log.
+            reading.next = ends.start;
+            self.index.write().clear();
+        }
+        while reading.next < ends.end {
+            let Ok(run) = self
+                .leaders
+                .read(partition, reading.next, READ_BYTES_MAX)
+                .await
+            else {
+                return;
+            };
+            if run.is_at_end() {
+                break;
+            }
+            reading.next = run.next_offset();
+            let mut index = self.index.write();
+            for record in run {
+                index.apply(&record);
+            }
+            self.count
+                .set(i64::try_from(index.len()).unwrap_or(i64::MAX));
+        }
+        reading.complete_at = Some(began);
+    }
+
+    async fn read(&self, offset: Offset, bytes: u32) -> Option<Bytes> {
+        let weight = if bytes > LARGE_BYTES {
+            bytes.min(LOADED_BYTES_MAX)
+        } else {
+            0
+        };
+        let permit = self
+            .loaded_bytes
+            .clone()
+            .acquire_many_owned(weight)
+            .await
+            .ok()?;
+        let mut run = self.leaders.read(self.partition()?, offset, 1).await.ok()?;
+        let value = run.next().filter(|record| record.offset == offset)?.value?;
+        Some(Bytes::from_owner(Loaded {
+            value,
+            _permit: permit,
+        }))
+    }
+
+    fn partition(&self) -> Option<TopicPartition> {
+        let topic = *self.metadata.image().topic_names.get(MQTT_RETAINED_TOPIC)?;
+        Some(TopicPartition {
+            topic,
+            partition: 0,
+        })
+    }
+}

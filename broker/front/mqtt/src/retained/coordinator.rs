@@ -1,0 +1,217 @@
+//! The only writer of the topic of retained messages. It keeps their sizes and expiries, and none of their payloads.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use base64::Engine as _;
+use base64::prelude::BASE64_STANDARD;
+use broker_coordinator::runtime::{Machine, Step, Ticket, Unreadable};
+use bytes::Bytes;
+use model::batch::Record;
+use model::batch::txn::Producer;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+use super::record;
+
+/// Tombstones that one sweep writes.
+const TOMBSTONES_MAX: usize = 4_096;
+
+/// For each virtual host.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Limits {
+    pub(super) messages_max: u64,
+    pub(super) bytes_max: u64,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Write {
+    pub(super) topic: String,
+    /// Empty deletes.
+    #[serde(serialize_with = "to_base64", deserialize_with = "from_base64")]
+    pub(super) value: Bytes,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
+pub(crate) enum Full {
+    #[error(
+        "the virtual host has its limit of {0} retained messages; delete some, or raise millrace.mqtt.retained.max"
+    )]
+    Messages(u64),
+    #[error(
+        "the retained messages of the virtual host would pass {0} bytes; delete some, or raise millrace.mqtt.retained.max.bytes"
+    )]
+    Bytes(u64),
+}
+
+pub(super) struct Coordinator {
+    limits: Limits,
+    vhosts: BTreeMap<Arc<str>, Usage>,
+}
+
+/// The retained messages of one virtual host.
+#[derive(Debug, Default)]
+struct Usage {
+    /// The size and the expiry of each.
+    topics: BTreeMap<Arc<str>, (u64, Option<i64>)>,
+    expiries: BTreeSet<(i64, Arc<str>)>,
+    bytes: u64,
+}
+
+impl Usage {
+    /// A message that is no larger than the one it replaces always has room.
+    fn check(&self, topic: &str, bytes: u64, limits: Limits) -> Result<(), Full> {
+        let before = self.topics.get(topic).map(|(bytes, _)| *bytes);
+        let growth = bytes.saturating_sub(before.unwrap_or(0));
+        if growth > 0 && before.is_none() && self.topics.len() as u64 >= limits.messages_max {
+            return Err(Full::Messages(limits.messages_max));
+        }
+        if growth > 0 && self.bytes + growth > limits.bytes_max {
+            return Err(Full::Bytes(limits.bytes_max));
+        }
+        Ok(())
+    }
+
+    /// Whether the topic had a message.
+    fn set(&mut self, topic: &str, value: &Bytes) -> bool {
+        let before = self.topics.remove_entry(topic);
+        if let Some((topic, (bytes, expiry))) = &before {
+            self.bytes -= bytes;
+            expiry.inspect(|at_ms| {
+                self.expiries.remove(&(*at_ms, topic.clone()));
+            });
+        }
+        if let Some(message) = record::message(String::new(), value.clone()) {
+            let topic = Arc::<str>::from(topic);
+            self.bytes += value.len() as u64;
+            self.expiries
+                .extend(message.expires_at_ms.map(|at_ms| (at_ms, topic.clone())));
+            self.topics
+                .insert(topic, (value.len() as u64, message.expires_at_ms));
+        }
+        before.is_some()
+    }
+
+    /// A message that has expired, or any if the virtual host is deleted.
+    fn next_obsolete(&self, vhost_exists: bool, now_ms: i64) -> Option<Arc<str>> {
+        match vhost_exists {
+            true => self
+                .expiries
+                .first()
+                .filter(|(at_ms, _)| *at_ms <= now_ms)
+                .map(|(_, topic)| topic.clone()),
+            false => self.topics.keys().next().cloned(),
+        }
+    }
+}
+
+impl Machine for Coordinator {
+    const TOPIC: &'static str = machine::metadata::MQTT_RETAINED_TOPIC;
+
+    type Settings = Limits;
+    /// Its key is the virtual host.
+    type Command = Vec<Write>;
+    type Reply = Vec<Option<Full>>;
+
+    fn new(limits: &Limits) -> Self {
+        Self {
+            limits: *limits,
+            vhosts: BTreeMap::new(),
+        }
+    }
+
+    fn load(&mut self, record: &Record, _: Option<Producer>) -> Result<(), Unreadable> {
+        let key = record.key.as_deref().and_then(record::split_key);
+        let (vhost, topic) = key.ok_or("the record is no retained message")?;
+        self.vhosts
+            .entry(vhost.into())
+            .or_default()
+            .set(topic, &record.value.clone().unwrap_or_default());
+        Ok(())
+    }
+
+    fn lead(&mut self, _: &mut Step<Self>) {}
+
+    fn run(&mut self, vhost: &Arc<str>, ticket: Ticket, writes: Vec<Write>, step: &mut Step<Self>) {
+        let usage = self.vhosts.entry(vhost.clone()).or_default();
+        let mut refusals = Vec::with_capacity(writes.len());
+        for Write { topic, value } in writes {
+            let refusal = usage.check(&topic, value.len() as u64, self.limits).err();
+            if refusal.is_none() && (usage.set(&topic, &value) || !value.is_empty()) {
+                step.write(
+                    record::key(vhost, &topic).as_bytes(),
+                    (!value.is_empty()).then_some(&value),
+                );
+            }
+            refusals.push(refusal);
+        }
+        step.reply(ticket, refusals);
+    }
+
+    fn sweep(&mut self, step: &mut Step<Self>) {
+        let (image, mut written) = (step.image(), 0);
+        for (vhost, usage) in &mut self.vhosts {
+            while written < TOMBSTONES_MAX
+                && let Some(topic) =
+                    usage.next_obsolete(image.vhosts.contains_key(vhost), step.now_ms())
+            {
+                usage.set(&topic, &Bytes::new());
+                step.write(record::key(vhost, &topic).as_bytes(), None);
+                written += 1;
+            }
+        }
+        self.vhosts.retain(|_, usage| !usage.topics.is_empty());
+    }
+}
+
+fn to_base64<S: Serializer>(value: &Bytes, to: S) -> Result<S::Ok, S::Error> {
+    to.serialize_str(&BASE64_STANDARD.encode(value))
+}
+
+fn from_base64<'de, D: Deserializer<'de>>(from: D) -> Result<Bytes, D::Error> {
+    let decoded = BASE64_STANDARD.decode(String::deserialize(from)?);
+    decoded.map(Bytes::from).map_err(serde::de::Error::custom)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::message::Message;
+
+    fn value(payload: &'static str, expires_at_ms: Option<i64>) -> Bytes {
+        record::value(&Message {
+            payload: payload.into(),
+            expires_at_ms,
+            ..Message::default()
+        })
+    }
+
+    #[test]
+    fn a_full_virtual_host_still_replaces_and_deletes() {
+        let (mut usage, limits) = (
+            Usage::default(),
+            Limits {
+                messages_max: 1,
+                bytes_max: 10,
+            },
+        );
+        usage.set("a", &value("1", None));
+        assert_eq!(usage.check("b", 1, limits), Err(Full::Messages(1)));
+        assert_eq!(usage.check("a", 11, limits), Err(Full::Bytes(10)));
+        assert_eq!(
+            [usage.check("a", 10, limits), usage.check("b", 0, limits)],
+            [Ok(()), Ok(())]
+        );
+        usage.set("a", &value("", None));
+        assert_eq!((usage.bytes, usage.check("b", 10, limits)), (0, Ok(())));
+    }
+
+    #[test]
+    fn the_expiry_of_a_replaced_message_deletes_nothing() {
+        let mut usage = Usage::default();
+        usage.set("a", &value("old", Some(5)));
+        assert_eq!(usage.next_obsolete(true, 5).as_deref(), Some("a"));
+        usage.set("a", &value("new", None));
+        assert_eq!(usage.next_obsolete(true, 5), None);
+        assert_eq!(usage.next_obsolete(false, 5).as_deref(), Some("a"));
+    }
+}

@@ -1,0 +1,153 @@
+//! The sessions of the cluster's MQTT clients: who owns each, what it has subscribed to, its will, and its state of QoS 2.
+//!
+//! The leader of a partition of the internal topic coordinates the sessions whose keys hash to it. A connection owns its
+//! session until it disconnects, another connection takes the session over, or its broker is fenced. The coordinator
+//! refuses the commands of a former owner.
+//!
+//! ```text
+//! connection -> Sessions::ask => coordinator -> table -> records, wills, evictions
+//!            <- residents    <= Evict
+//! ```
+
+mod coordinator;
+mod residents;
+mod state;
+mod table;
+mod will;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use broker_coordinator::runtime::Runtime;
+use broker_partition::Roster;
+use broker_peer::Mesh;
+use broker_vhost::Front;
+use tokio::time::timeout;
+
+use self::coordinator::{Coordinator, Settings};
+pub(crate) use self::residents::Resident;
+use self::residents::Residents;
+pub(crate) use self::state::{Command, Flights, Owner, Previous, Reply, Will, key};
+pub(crate) use self::will::Wills;
+use crate::Config;
+use crate::remote::{self, Question};
+
+/// How long a new connection waits for the former owner to save its state and leave.
+const TAKEOVER_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The sessions of the cluster may take this part of the memory of one broker's queues.
+const MEMORY_DIVISOR: usize = 2;
+
+pub(crate) struct Sessions {
+    runtime: Runtime<Coordinator>,
+    residents: Residents,
+    metadata: broker_metadata::Handle,
+    mesh: Mesh,
+}
+
+impl Sessions {
+    pub(crate) fn start(
+        config: &Config,
+        front: &Arc<Front>,
+        (mesh, roster): (Mesh, Roster),
+        wills: Wills,
+    ) -> Self {
+        let options = config.state_topic();
+        let partitions = usize::try_from(options.partitions).unwrap_or(1);
+        let settings = Settings {
+            limits: table::Limits {
+                sessions_max: config.sessions_max.div_ceil(partitions),
+                bytes_max: front.queues.memory_bytes_max() / MEMORY_DIVISOR / partitions,
+            },
+            metadata: front.metadata.clone(),
+            mesh: mesh.clone(),
+            wills,
+        };
+        Self {
+            runtime: Runtime::start(settings, options, front.metadata.clone(), roster),
+            residents: Residents::default(),
+            metadata: front.metadata.clone(),
+            mesh,
+        }
+    }
+
+    /// A new connection of this broker, and its name as an owner. `None` while the broker is fenced.
+    pub(crate) fn enter(&self) -> Option<(Resident, Owner)> {
+        let resident = self.residents.enter();
+        let image = self.metadata.image();
+        let broker = image
+            .brokers
+            .get(&self.metadata.this_broker())
+            .filter(|broker| !broker.fenced)?;
+        let owner = Owner {
+            life: state::Life::of(broker),
+            connection: resident.number(),
+        };
+        Some((resident, owner))
+    }
+
+    /// Takes the session over. The former owner first gets time to leave.
+    pub(crate) async fn connect(&self, key: &Arc<str>, connect: impl Fn(bool) -> Command) -> Reply {
+        match self.ask(key, connect(false)).await {
+            Reply::InUse(owner) => {
+                let evict = Question::Evict {
+                    connections: vec![owner.connection],
+                };
+                let evicted =
+                    self.mesh
+                        .ask_within::<_, bool>(owner.life.broker, &evict, TAKEOVER_TIMEOUT);
+                if let Err(error) = evicted.await {
+                    tracing::debug!(%error, "an MQTT session is taken from a broker that does not answer");
+                }
+                self.ask(key, connect(true)).await
+            }
+            reply => reply,
+        }
+    }
+
+    /// Repeats the command until a coordinator answers. The caller sets the deadline.
+    pub(crate) async fn ask(&self, key: &Arc<str>, command: Command) -> Reply {
+        let question = |command| Question::Session {
+            key: key.clone(),
+            command: Box::new(command),
+        };
+        remote::ask(&self.runtime, &self.mesh, key, command, question).await
+    }
+
+    /// For another broker. `None` if this one is not the coordinator.
+    pub(crate) async fn answer(&self, key: &Arc<str>, command: Command) -> Option<Reply> {
+        self.runtime.submit(key, command).await.ok()
+    }
+
+    /// Closes connections of this broker. False if they have not ended in time.
+    pub(crate) async fn evict(&self, connections: &[u64]) -> bool {
+        timeout(TAKEOVER_TIMEOUT, self.residents.evict(connections))
+            .await
+            .is_ok()
+    }
+
+    /// The coordinators end the connections of a fenced broker and send their wills, so the broker closes them too.
+    pub(crate) async fn evict_when_fenced(&self) {
+        let (mut images, this) = (self.metadata.watch(), self.metadata.this_broker());
+        let mut last = None;
+        loop {
+            let serving = |image: &machine::metadata::image::Image| {
+                image
+                    .brokers
+                    .get(&this)
+                    .filter(|broker| !broker.fenced)
+                    .map(|broker| broker.epoch)
+            };
+            let Ok(now) = images
+                .wait_for(|image| serving(image) != last)
+                .await
+                .map(|image| serving(&image))
+            else {
+                return;
+            };
+            if std::mem::replace(&mut last, now).is_some() {
+                self.residents.close_all();
+            }
+        }
+    }
+}

@@ -1,0 +1,148 @@
+//! Runs the [`Table`] of a partition on the coordinators' runtime, and carries out its effects.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use broker_coordinator::runtime::{Machine, Step, Ticket, Unreadable};
+use broker_peer::Mesh;
+use model::batch::Record;
+use model::batch::txn::Producer;
+use tokio::time::sleep;
+
+use super::state::{Command, Life, Reply};
+use super::table::{Effect, Limits, Table};
+use super::will::Wills;
+use crate::remote::Question;
+
+const EVICTION_RETRY_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Steps of the table whose records may share an append.
+const SWEEP_STEPS_MAX: usize = 4;
+
+#[derive(Clone)]
+pub(super) struct Settings {
+    pub(super) limits: Limits,
+    pub(super) metadata: broker_metadata::Handle,
+    pub(super) mesh: Mesh,
+    pub(super) wills: Wills,
+}
+
+pub(super) struct Coordinator {
+    table: Table,
+    settings: Settings,
+    /// The next step of expiries waits for this time, so that one append does not take them all.
+    rests_until_ms: i64,
+}
+
+/// The pause between two steps of a long run of expiries.
+const REST_MS: i64 = 20;
+
+impl Machine for Coordinator {
+    const TOPIC: &'static str = machine::metadata::MQTT_SESSIONS_TOPIC;
+
+    type Settings = Settings;
+    type Command = Command;
+    type Reply = Reply;
+
+    fn new(settings: &Settings) -> Self {
+        Self {
+            table: Table::new(settings.limits),
+            settings: settings.clone(),
+            rests_until_ms: 0,
+        }
+    }
+
+    fn load(&mut self, record: &Record, _: Option<Producer>) -> Result<(), Unreadable> {
+        let key = str::from_utf8(record.key.as_deref().unwrap_or_default())?;
+        let loaded = self.table.load(key, record.value.as_deref());
+        loaded.ok_or_else(|| "the record is not part of an MQTT session".into())
+    }
+
+    fn lead(&mut self, step: &mut Step<Self>) {
+        self.table.lead();
+        self.sweep(step);
+    }
+
+    fn run(&mut self, key: &Arc<str>, ticket: Ticket, command: Command, step: &mut Step<Self>) {
+        let reply = self.table.run(key, command, step.now_ms());
+        self.carry_out(step);
+        step.reply(ticket, reply);
+    }
+
+    fn next_deadline_ms(&self) -> Option<i64> {
+        Some(self.table.next_deadline_ms()?.max(self.rests_until_ms))
+    }
+
+    fn elapse(&mut self, step: &mut Step<Self>) {
+        let now_ms = step.now_ms();
+        self.table.elapse(now_ms);
+        if self
+            .table
+            .next_deadline_ms()
+            .is_some_and(|at_ms| at_ms <= now_ms)
+        {
+            self.rests_until_ms = now_ms + REST_MS;
+        }
+        self.carry_out(step);
+    }
+
+    fn sweep(&mut self, step: &mut Step<Self>) {
+        let image = step.image();
+        self.table
+            .drop_vhosts(|vhost| image.vhosts.contains_key(vhost));
+        for _ in 0..SWEEP_STEPS_MAX {
+            if !self
+                .table
+                .drop_owners(|life| life.serves(&image), step.now_ms())
+            {
+                break;
+            }
+        }
+        self.carry_out(step);
+    }
+}
+
+impl Coordinator {
+    fn carry_out(&mut self, step: &mut Step<Self>) {
+        for effect in self.table.take_effects() {
+            match effect {
+                Effect::Write { key, value } => step.write(key.as_bytes(), value.as_deref()),
+                Effect::SendWill {
+                    key,
+                    connection,
+                    will,
+                } => {
+                    let wills = self.settings.wills.clone();
+                    step.after_commit(key.clone(), async move {
+                        Box::pin(wills.send(&key, will)).await;
+                        Some(Command::WillSent { connection })
+                    });
+                }
+                Effect::Evict { life, connections } => {
+                    step.after_commit(
+                        Arc::default(),
+                        evict(self.settings.clone(), life, connections),
+                    );
+                }
+            }
+        }
+    }
+}
+
+/// Tells a broker that its connections have lost their sessions. Ends when it has heard so, or has restarted.
+async fn evict(settings: Settings, life: Life, connections: Vec<u64>) -> Option<Command> {
+    let question = Question::Evict { connections };
+    loop {
+        let is_fenced = life.find(&settings.metadata.image())?.fenced;
+        if !is_fenced
+            && settings
+                .mesh
+                .ask::<_, bool>(life.broker, &question)
+                .await
+                .is_ok()
+        {
+            return None;
+        }
+        sleep(EVICTION_RETRY_INTERVAL).await;
+    }
+}

@@ -1,0 +1,138 @@
+//! What a coordinator stores of a session, and what connections ask of it. All of it is JSON, on disk and between brokers.
+
+use std::sync::Arc;
+
+use broker_auth::Author;
+use machine::metadata::image::{Broker, Image};
+use model::BrokerId;
+use serde::{Deserialize, Serialize};
+use uuid::Uuid;
+
+use crate::outbound;
+use crate::subscriptions::Subscription;
+
+/// The key of a session. A client id has no NUL.
+pub(crate) fn key(vhost: &str, client_id: &str) -> Arc<str> {
+    format!("{vhost}\0{client_id}").into()
+}
+
+/// The virtual host and the client id.
+pub(super) fn split(key: &str) -> (&str, &str) {
+    key.rsplit_once('\0').unwrap_or_default()
+}
+
+/// One registration of a broker.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) struct Life {
+    pub(super) broker: BrokerId,
+    /// The brokers of a restored cluster have the old ids, and may have lower epochs.
+    pub(super) incarnation: Uuid,
+    pub(super) epoch: i64,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Owner {
+    pub(super) life: Life,
+    /// A random number.
+    pub(crate) connection: u64,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Will {
+    /// The will is published with the rights that this user has by then.
+    pub(crate) author: Author,
+    pub(crate) topic: String,
+    pub(crate) qos: u8,
+    pub(crate) retain: bool,
+    pub(crate) delay_s: u32,
+    pub(crate) expiry_s: Option<u32>,
+    /// In Base64.
+    pub(crate) forwarded: String,
+    pub(crate) payload: String,
+}
+
+/// The unfinished exchanges of QoS 2.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Flights {
+    pub(crate) received: Vec<u16>,
+    pub(crate) sent: outbound::Saved,
+}
+
+/// Each is safe to repeat.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) enum Command {
+    Connect {
+        owner: Owner,
+        clean_start: bool,
+        expiry_s: u32,
+        will: Option<Will>,
+        /// Otherwise a session that has an owner is answered with [`Reply::InUse`].
+        is_forced: bool,
+    },
+    /// Replaces the parts that are given.
+    Save {
+        connection: u64,
+        subscriptions: Option<Vec<Subscription>>,
+        flights: Option<Flights>,
+    },
+    Disconnect {
+        connection: u64,
+        expiry_s: u32,
+        sends_will: bool,
+        flights: Option<Flights>,
+    },
+    /// From the coordinator itself.
+    WillSent { connection: u64 },
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Reply {
+    Connected(Previous),
+    InUse(Owner),
+    Done,
+    /// The connection does not own the session.
+    Fenced,
+    /// The coordinator has no room for it.
+    Full,
+}
+
+/// What a connection finds of its session.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Previous {
+    Resumed {
+        subscriptions: Vec<Subscription>,
+        flights: Flights,
+    },
+    /// It has expired, or the client has asked for a clean start.
+    Ended,
+    /// The coordinator has no record. A queue may have come from RabbitMQ or from a backup.
+    Unknown,
+}
+
+impl Life {
+    pub(super) fn of(broker: &Broker) -> Self {
+        Self {
+            broker: broker.id,
+            incarnation: broker.incarnation,
+            epoch: broker.epoch,
+        }
+    }
+
+    /// The registration, unless a later one has replaced it.
+    pub(super) fn find(self, image: &Image) -> Option<&Broker> {
+        let broker: &Broker = image.brokers.get(&self.broker)?;
+        (broker.incarnation == self.incarnation && broker.epoch <= self.epoch).then_some(broker)
+    }
+
+    /// An image that lacks the registration yet does not show it as fenced.
+    pub(super) fn serves(self, image: &Image) -> bool {
+        self.find(image)
+            .is_some_and(|broker| !broker.fenced || broker.epoch < self.epoch)
+    }
+}
+
+impl Flights {
+    pub(crate) fn is_empty(&self) -> bool {
+        self.received.is_empty() && self.sent.is_empty()
+    }
+}

@@ -1,0 +1,259 @@
+use broker_auth::Author;
+use model::BrokerId;
+
+use super::*;
+use crate::sessions::state::key;
+
+/// A table, its log, and the wills that it has sent.
+struct Scene {
+    table: Table,
+    log: Vec<(String, Option<Vec<u8>>)>,
+    wills: Vec<u64>,
+    evicted: Vec<u64>,
+    now_ms: i64,
+}
+
+const LIMITS: Limits = Limits {
+    sessions_max: 1_000,
+    bytes_max: 1 << 20,
+};
+
+fn owner(connection: u64) -> Owner {
+    let life = Life {
+        broker: BrokerId(i32::try_from(connection % 2).unwrap()),
+        incarnation: uuid::Uuid::nil(),
+        epoch: 1,
+    };
+    Owner { life, connection }
+}
+
+fn connect(connection: u64, expiry_s: u32, will_delay_s: Option<u32>) -> Command {
+    let will = will_delay_s.map(|delay_s| Will {
+        author: Author::broker("ann"),
+        topic: "gone".to_owned(),
+        qos: 1,
+        retain: false,
+        delay_s,
+        expiry_s: None,
+        forwarded: String::new(),
+        payload: String::new(),
+    });
+    Command::Connect {
+        owner: owner(connection),
+        clean_start: false,
+        expiry_s,
+        will,
+        is_forced: false,
+    }
+}
+
+fn with(mut command: Command, clean: bool, forced: bool) -> Command {
+    if let Command::Connect {
+        clean_start,
+        is_forced,
+        ..
+    } = &mut command
+    {
+        (*clean_start, *is_forced) = (clean, forced);
+    }
+    command
+}
+
+fn subscribe(connection: u64) -> Command {
+    Command::Save {
+        connection,
+        subscriptions: Some(vec![Subscription::default()]),
+        flights: None,
+    }
+}
+
+fn disconnect(connection: u64, expiry_s: u32, sends_will: bool) -> Command {
+    Command::Disconnect {
+        connection,
+        expiry_s,
+        sends_will,
+        flights: None,
+    }
+}
+
+fn resumed() -> Reply {
+    Reply::Connected(Previous::Resumed {
+        subscriptions: vec![Subscription::default()],
+        flights: Flights::default(),
+    })
+}
+
+impl Scene {
+    fn new(limits: Limits) -> Self {
+        Self {
+            table: Table::new(limits),
+            log: Vec::new(),
+            wills: Vec::new(),
+            evicted: Vec::new(),
+            now_ms: 0,
+        }
+    }
+
+    fn run(&mut self, command: Command) -> Reply {
+        self.run_for("c", command)
+    }
+
+    fn run_for(&mut self, client_id: &str, command: Command) -> Reply {
+        let reply = self.table.run(&key("/", client_id), command, self.now_ms);
+        self.wait(0);
+        reply
+    }
+
+    fn wait(&mut self, seconds: i64) {
+        self.now_ms += seconds * 1_000;
+        while self
+            .table
+            .next_deadline_ms()
+            .is_some_and(|at_ms| at_ms <= self.now_ms)
+        {
+            self.table.elapse(self.now_ms);
+        }
+        for effect in self.table.take_effects() {
+            match effect {
+                Effect::Write { key, value } => self.log.push((key, value)),
+                Effect::SendWill { connection, .. } => self.wills.push(connection),
+                Effect::Evict { connections, .. } => self.evicted.extend(connections),
+            }
+        }
+    }
+
+    /// Another coordinator loads the compacted log.
+    fn fail_over(&mut self) {
+        let bytes = self.table.bytes;
+        self.table = Table::new(self.table.limits);
+        for (at, (key, value)) in self.log.iter().enumerate() {
+            if self.log[at + 1..].iter().all(|(later, _)| later != key) {
+                self.table.load(key, value.as_deref()).unwrap();
+            }
+        }
+        self.table.lead();
+        assert_eq!(self.table.bytes, bytes);
+        self.wait(0);
+    }
+}
+
+#[test]
+fn a_session_survives_its_coordinator_until_it_expires() {
+    let mut scene = Scene::new(LIMITS);
+    assert_eq!(
+        scene.run(connect(1, 10, None)),
+        Reply::Connected(Previous::Unknown)
+    );
+    assert_eq!(
+        scene.run(connect(1, 10, None)),
+        Reply::Connected(Previous::Unknown)
+    );
+    scene.run(subscribe(1));
+    scene.run(disconnect(1, 10, true));
+    assert_eq!(scene.run(connect(1, 10, None)), Reply::Fenced);
+    scene.wait(9);
+    scene.fail_over();
+    assert_eq!(scene.run(connect(2, 10, None)), resumed());
+    scene.run(disconnect(2, 10, true));
+    scene.wait(10);
+    assert_eq!(
+        scene.run(connect(3, 0, None)),
+        Reply::Connected(Previous::Ended)
+    );
+    scene.run(disconnect(3, 0, true));
+    scene.fail_over();
+    assert_eq!((scene.table.sessions.len(), scene.table.bytes), (0, 0));
+}
+
+#[test]
+fn a_takeover_fences_the_former_owner_and_sends_its_will() {
+    let mut scene = Scene::new(LIMITS);
+    scene.run(connect(1, 10, Some(0)));
+    scene.run(subscribe(1));
+    assert_eq!(scene.run(connect(2, 10, None)), Reply::InUse(owner(1)));
+    assert_eq!(
+        scene.run(with(connect(2, 10, None), false, true)),
+        resumed()
+    );
+    assert_eq!(scene.run(disconnect(1, 0, true)), Reply::Fenced);
+    assert_eq!((&scene.wills[..], &scene.evicted[..]), (&[1][..], &[1][..]));
+}
+
+#[test]
+fn a_delayed_will_is_cancelled_by_a_resume_and_sent_by_a_clean_start_or_the_expiry() {
+    let mut scene = Scene::new(LIMITS);
+    scene.run(connect(1, 10, Some(5)));
+    scene.run(disconnect(1, 10, true));
+    scene.wait(4);
+    scene.run(connect(2, 10, Some(5)));
+    scene.run(disconnect(2, 10, true));
+    scene.run(with(connect(3, 10, Some(99)), true, false));
+    scene.run(disconnect(3, 10, true));
+    scene.wait(9);
+    assert_eq!(scene.wills, [2]);
+    scene.wait(1);
+    assert_eq!(scene.wills, [2, 3]);
+    scene.run(connect(4, 0, Some(0)));
+    scene.run(disconnect(4, 0, false));
+    assert_eq!(scene.wills, [2, 3]);
+}
+
+#[test]
+fn a_will_is_sent_again_until_its_confirm_is_stored() {
+    let mut scene = Scene::new(LIMITS);
+    scene.run(connect(1, 0, Some(0)));
+    scene.run(disconnect(1, 0, true));
+    scene.fail_over();
+    scene.run(Command::WillSent { connection: 1 });
+    scene.fail_over();
+    assert_eq!((&scene.wills[..], scene.table.bytes), (&[1, 1][..], 0));
+}
+
+#[test]
+fn every_will_of_a_dead_broker_is_sent_and_no_other() {
+    let mut scene = Scene::new(LIMITS);
+    for connection in 1..=600 {
+        scene.run_for(&connection.to_string(), connect(connection, 10, Some(0)));
+    }
+    while scene
+        .table
+        .drop_owners(|life| life.broker == BrokerId(0), 0)
+    {}
+    scene.wait(0);
+    scene.wills.sort_unstable();
+    assert_eq!(scene.wills, (1..=600).step_by(2).collect::<Vec<_>>());
+    assert_eq!(scene.evicted.len(), 300);
+}
+
+#[test]
+fn a_full_table_still_resumes_its_sessions() {
+    let mut scene = Scene::new(Limits {
+        sessions_max: 1,
+        ..LIMITS
+    });
+    scene.run(connect(1, 10, None));
+    scene.run(subscribe(1));
+    scene.run(disconnect(1, 10, true));
+    assert_eq!(scene.run_for("other", connect(2, 10, None)), Reply::Full);
+    assert_eq!(scene.run(connect(3, 10, Some(0))), resumed());
+}
+
+#[test]
+fn the_sessions_of_a_deleted_virtual_host_are_forgotten() {
+    let mut scene = Scene::new(LIMITS);
+    for vhost in ["a", "a/b", "b"] {
+        scene
+            .table
+            .run(&key(vhost, "c"), connect(1, FOR_EVER, None), 0);
+    }
+    scene.table.drop_vhosts(|vhost| vhost != "a/b");
+    assert_eq!(
+        scene
+            .table
+            .sessions
+            .keys()
+            .map(|key| split(key).0)
+            .collect::<Vec<_>>(),
+        ["a", "b"]
+    );
+}

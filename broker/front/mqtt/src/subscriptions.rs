@@ -1,0 +1,162 @@
+//! The subscriptions of one session, and which of them a message matches.
+//!
+//! Bindings only bring a message to a session. The exact topic is matched again here, so a message that matches several
+//! filters is delivered once.
+
+#[cfg(test)]
+mod tests;
+
+use mqtt_wire::{Qos, topic};
+use serde::{Deserialize, Serialize};
+use siphasher::sip::SipHasher13;
+
+use crate::message::Arrived;
+
+/// As the coordinator stores it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Subscription {
+    /// Without `$share/GROUP/`.
+    pub(crate) filter: Box<str>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) group: Option<Box<str>>,
+    pub(crate) qos: u8,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) no_local: bool,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) retain_as_published: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) id: Option<u32>,
+}
+
+/// The way by which a subscription's messages come.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Source {
+    FanOut,
+    SessionQueue,
+    GroupQueue,
+}
+
+/// How a message is delivered, by all subscriptions that match it.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(crate) struct Terms {
+    pub(crate) qos: Qos,
+    pub(crate) retain: bool,
+    pub(crate) ids: Vec<u32>,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Subscriptions {
+    pub(crate) all: Vec<Subscription>,
+    /// Whether the session can outlast its connection. Then its queue takes QoS 0 too.
+    pub(crate) is_stored: bool,
+    /// The hash of the client id.
+    own: u64,
+}
+
+impl Subscription {
+    pub(crate) fn qos(&self) -> Qos {
+        Qos::from_number(self.qos).unwrap_or_default()
+    }
+
+    pub(crate) fn is(&self, group: Option<&str>, filter: &str) -> bool {
+        self.group.as_deref() == group && *self.filter == *filter
+    }
+}
+
+impl Terms {
+    fn add(&mut self, subscription: &Subscription, arrived: &Arrived) {
+        self.qos = self.qos.max(subscription.qos().min(arrived.message.qos));
+        self.retain |= subscription.retain_as_published && arrived.message.retain;
+        self.ids.extend(subscription.id);
+    }
+}
+
+impl Subscriptions {
+    pub(crate) fn new(client_id: &str, is_stored: bool, all: Vec<Subscription>) -> Self {
+        Self {
+            all,
+            is_stored,
+            own: SipHasher13::new().hash(client_id.as_bytes()),
+        }
+    }
+
+    pub(crate) fn source(&self, subscription: &Subscription) -> Source {
+        match subscription.group {
+            Some(_) => Source::GroupQueue,
+            None if self.is_stored || subscription.qos > 0 => Source::SessionQueue,
+            None => Source::FanOut,
+        }
+    }
+
+    pub(crate) fn of(&self, source: Source) -> impl Iterator<Item = &Subscription> {
+        self.all
+            .iter()
+            .filter(move |subscription| self.source(subscription) == source)
+    }
+
+    pub(crate) fn get(&self, group: Option<&str>, filter: &str) -> Option<&Subscription> {
+        self.all.iter().find(|known| known.is(group, filter))
+    }
+
+    /// Replaces the subscription with the same filter.
+    pub(crate) fn insert(&mut self, subscription: Subscription) {
+        let same = |known: &&mut Subscription| {
+            known.is(subscription.group.as_deref(), &subscription.filter)
+        };
+        match self.all.iter_mut().find(same) {
+            Some(known) => *known = subscription,
+            None => {
+                self.all.reserve_exact(1);
+                self.all.push(subscription);
+            }
+        }
+    }
+
+    /// What the session's publishes carry, so that No Local can tell them.
+    pub(crate) fn sender(&self) -> Option<u64> {
+        self.all
+            .iter()
+            .any(|subscription| subscription.no_local)
+            .then_some(self.own)
+    }
+
+    /// The terms of a message from a group's queue. `None` if only the binding matches it.
+    pub(crate) fn group_terms(
+        &self,
+        arrived: &Arrived,
+        group: &str,
+        filter: &str,
+    ) -> Option<Terms> {
+        let matches =
+            !arrived.is_by_filter || arrived.topics().any(|of| topic::matches(filter, of));
+        let mut terms = Terms::default();
+        terms.add(self.get(Some(group), filter).filter(|_| matches)?, arrived);
+        Some(terms)
+    }
+
+    /// The terms of a message from the fan-out or the session's queue. `None` if this copy is not delivered.
+    pub(crate) fn terms(&self, arrived: &Arrived, came_by: Source) -> Option<Terms> {
+        let is_own = arrived.message.sender == Some(self.own);
+        let (mut terms, mut best) = (Terms::default(), None);
+        for subscription in &self.all {
+            let is_excluded = subscription.group.is_some() || (subscription.no_local && is_own);
+            if !is_excluded
+                && arrived
+                    .topics()
+                    .any(|of| topic::matches(&subscription.filter, of))
+            {
+                terms.add(subscription, arrived);
+                // The queue's copy counts where both have one.
+                if best != Some(Source::SessionQueue) {
+                    best = Some(self.source(subscription));
+                }
+            }
+        }
+        if came_by == Source::SessionQueue && !arrived.is_by_filter && best != Some(came_by) {
+            // A client of another protocol has addressed the session's queue.
+            terms.qos = arrived.message.qos.min(Qos::AtLeastOnce);
+            return Some(terms);
+        }
+        (best == Some(came_by)).then_some(terms)
+    }
+}
