@@ -1,0 +1,9 @@
+//! See `properties::sql`.
+#![no_main]
+
+#[path = "../properties.rs"]
+mod properties;
+
+libfuzzer_sys::fuzz_target!(|data: &[u8]| {
+    properties::sql(data);
+});
