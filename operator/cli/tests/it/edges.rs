@@ -7,7 +7,7 @@ use serde_json::Value;
 
 /// Crates of the workspace and those of the workspace they may use. A new arrow is a decision:
 /// ARCHITECTURE.md says what each one is for.
-const ARROWS: [(&str, &[&str]); 48] = [
+const ARROWS: [(&str, &[&str]); 55] = [
     ("model", &[]),
     ("kafka-wire", &[]),
     ("amqp-wire", &[]),
@@ -219,8 +219,6 @@ const ARROWS: [(&str, &[&str]); 48] = [
         &[
             "amqp-wire",
             "broker-auth",
-            "broker-config",
-            "broker-contract",
             "broker-metadata",
             "broker-net",
             "broker-peer",
@@ -228,6 +226,7 @@ const ARROWS: [(&str, &[&str]); 48] = [
             "broker-queue-store",
             "broker-raft",
             "broker-runtime",
+            "broker-vhost",
             "commitlog",
             "machine",
             "model",
@@ -237,7 +236,6 @@ const ARROWS: [(&str, &[&str]); 48] = [
         "broker-management",
         &[
             "amqp-wire",
-            "broker-amqp",
             "broker-auth",
             "broker-config",
             "broker-metadata",
@@ -247,6 +245,7 @@ const ARROWS: [(&str, &[&str]); 48] = [
             "broker-queue-store",
             "broker-runtime",
             "broker-shovel",
+            "broker-vhost",
             "machine",
             "model",
         ],
@@ -297,11 +296,11 @@ const ARROWS: [(&str, &[&str]); 48] = [
         "broker",
         &[
             "api",
-            "broker-backup",
             "broker-admin",
             "broker-amqp",
+            "broker-amqp10",
             "broker-auth",
-            "broker-messages",
+            "broker-backup",
             "broker-config",
             "broker-console",
             "broker-contract",
@@ -309,8 +308,10 @@ const ARROWS: [(&str, &[&str]); 48] = [
             "broker-dead-letters",
             "broker-kafka",
             "broker-management",
+            "broker-messages",
             "broker-metadata",
             "broker-mirror",
+            "broker-mqtt",
             "broker-net",
             "broker-outbound",
             "broker-partition",
@@ -324,6 +325,8 @@ const ARROWS: [(&str, &[&str]); 48] = [
             "broker-share",
             "broker-shovel",
             "broker-stats",
+            "broker-stomp",
+            "broker-vhost",
             "commitlog",
             "machine",
             "model",
@@ -461,13 +464,87 @@ const ARROWS: [(&str, &[&str]); 48] = [
             "schema",
         ],
     ),
+    ("amqp10-wire", &[]),
+    ("mqtt-wire", &[]),
+    ("stomp-wire", &[]),
+    (
+        "broker-vhost",
+        &[
+            "amqp-wire",
+            "broker-auth",
+            "broker-config",
+            "broker-contract",
+            "broker-metadata",
+            "broker-net",
+            "broker-peer",
+            "broker-queue",
+            "broker-queue-store",
+            "broker-runtime",
+            "machine",
+            "model",
+        ],
+    ),
+    (
+        "broker-amqp10",
+        &[
+            "amqp-wire",
+            "amqp10-wire",
+            "broker-auth",
+            "broker-config",
+            "broker-metadata",
+            "broker-net",
+            "broker-queue",
+            "broker-queue-store",
+            "broker-runtime",
+            "broker-vhost",
+            "machine",
+        ],
+    ),
+    (
+        "broker-mqtt",
+        &[
+            "amqp-wire",
+            "broker-auth",
+            "broker-config",
+            "broker-coordinator",
+            "broker-metadata",
+            "broker-net",
+            "broker-partition",
+            "broker-peer",
+            "broker-queue",
+            "broker-queue-store",
+            "broker-runtime",
+            "broker-vhost",
+            "machine",
+            "model",
+            "mqtt-wire",
+        ],
+    ),
+    (
+        "broker-stomp",
+        &[
+            "amqp-wire",
+            "broker-auth",
+            "broker-config",
+            "broker-net",
+            "broker-queue",
+            "broker-queue-store",
+            "broker-runtime",
+            "broker-vhost",
+            "machine",
+            "stomp-wire",
+        ],
+    ),
 ];
 
 /// Crates that a crate of ours must not reach, directly or through anything else.
-const ABSENT: [(&str, &[&str]); 23] = [
+const ABSENT: [(&str, &[&str]); 26] = [
     ("model", &["tokio", "kube", "openraft"]),
     ("kafka-wire", &["tokio", "kube", "openraft"]),
     ("amqp-wire", &["tokio", "kube", "openraft"]),
+    ("amqp10-wire", &["tokio", "kube", "openraft"]),
+    ("mqtt-wire", &["tokio", "kube", "openraft"]),
+    ("stomp-wire", &["tokio", "kube", "openraft"]),
     ("machine", &["tokio", "kube", "openraft"]),
     ("schema", &["tokio", "kube", "openraft", "reqwest"]),
     ("commitlog", &["kube", "openraft"]),
@@ -486,7 +563,7 @@ const ABSENT: [(&str, &[&str]); 23] = [
     ("broker-raft", &["machine", "broker-config"]),
     // Kafka code never reaches the queues.
     ("broker-mirror", &["broker-queue"]),
-    // Only the management API uses another front.
+    // No front uses another.
     (
         "broker-kafka",
         &[
@@ -500,7 +577,10 @@ const ABSENT: [(&str, &[&str]); 23] = [
         "broker-amqp",
         &["broker-kafka", "broker-management", "broker-admin"],
     ),
-    ("broker-management", &["broker-kafka", "broker-admin"]),
+    (
+        "broker-management",
+        &["broker-kafka", "broker-amqp", "broker-admin"],
+    ),
     (
         "broker-admin",
         &["broker-kafka", "broker-amqp", "broker-management"],
