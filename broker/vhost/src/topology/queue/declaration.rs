@@ -72,6 +72,24 @@ pub async fn declare(
     first
 }
 
+/// Makes an exclusive classic queue. The broker has chosen its `name`, which may therefore begin with `amq.`.
+pub async fn declare_temporary(client: &Client, name: &str) -> Result<Arc<Queue>, Error> {
+    client.may(Action::Configure, Resource::Queue(name))?;
+    let command = Command::DeclareQueue {
+        vhost: client.vhost.to_string(),
+        name: name.to_owned(),
+        quorum: false,
+        home: client.front.metadata.this_broker(),
+        durable: false,
+        auto_delete: false,
+        exclusive: Some(client.owner.id()),
+        arguments: Table::new(),
+    };
+    client.submit(command).await?;
+    client.front.metadata.await_others().await;
+    client.queue(name)
+}
+
 /// A deletion meanwhile came before this declare or after it, and is no reason for 404. That is the answer only when
 /// a home does not know a queue that stays in the image here for [`COUNTS_TIMEOUT`].
 async fn declare_active(
