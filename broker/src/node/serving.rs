@@ -253,6 +253,10 @@ impl Serving {
         fronts.spawn(gate.before(broker_amqp::serve(
             sockets.take_queue_protocol(QueueProtocol::Amqp, &listeners),
             Arc::clone(&amqp),
+            broker_amqp10::hand_over(
+                Arc::clone(&amqp),
+                broker_amqp10::Config::from_broker(&config),
+            ),
             stop.clone(),
         )));
         let devices = broker_mqtt::Parts {

@@ -37,8 +37,10 @@ use broker_auth::Origin;
 use broker_net::PendingLogin;
 use broker_net::socket::{Read, Socket};
 use broker_queue::{self as queue, ChannelId, Events, Session};
+use broker_vhost::hand_over::Greeted;
 use broker_vhost::revocation::Revocation;
 use broker_vhost::slow::Pace;
+use futures::future::BoxFuture;
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt as _, StreamExt as _};
 use machine::routing;
@@ -54,7 +56,7 @@ use clock::Clock;
 use coalescing::Coalescing;
 use events::Pending;
 pub(super) use handshake::Arrival;
-use handshake::Opened;
+use handshake::{Opened, Shaken};
 pub(super) use operation::Queued;
 use operation::{Operation, Over, Waiting};
 
@@ -75,26 +77,24 @@ pub(super) async fn run(
     front: Arc<Front>,
     stop: CancellationToken,
 ) {
-    let opening = stop.run_until_cancelled(open(arrival, origin, pending, &front));
-    let Some((connection, events)) = Box::pin(opening).await.flatten() else {
-        return;
-    };
-    front.metrics.connections_opened.inc();
-    front.metrics.connections.inc();
-    Box::pin(connection.run(events, stop)).await;
-    front.metrics.connections.dec();
+    let opening = stop.run_until_cancelled(open(arrival, origin, pending, &front, &stop));
+    let running = Box::pin(opening).await.flatten();
+    if let Some(running) = running {
+        running.await;
+    }
 }
 
-/// `None` where the client does not get through its handshake.
+/// The rest of the connection, in either protocol. `None` where the client does not get through its handshake.
 async fn open(
     arrival: Arrival,
     origin: Origin,
     pending: Option<PendingLogin>,
     front: &Arc<Front>,
-) -> Option<(Box<Connection>, Events)> {
+    stop: &CancellationToken,
+) -> Option<BoxFuture<'static, ()>> {
     let clock = Clock::start();
     let peer = origin.address;
-    let is_tcp = matches!(arrival, Arrival::Socket(_));
+    let is_tcp = matches!(arrival, Arrival::Socket(..));
     // Followed from before the login, so that no change is missed.
     let mut access_changes = front.security.changes();
     access_changes.mark_unchanged();
@@ -106,8 +106,9 @@ async fn open(
         }
     };
     let timeout = front.config.handshake_timeout;
-    let opened = match tokio::time::timeout(timeout, handshake).await {
-        Ok(Ok(opened)) => opened?,
+    let deadline = tokio::time::Instant::now() + timeout;
+    let shaken = match tokio::time::timeout_at(deadline, handshake).await {
+        Ok(Ok(shaken)) => shaken?,
         Ok(Err(error)) => {
             tracing::debug!(%peer, %error, "AMQP connection lost in its handshake");
             return None;
@@ -115,6 +116,20 @@ async fn open(
         Err(_elapsed) => {
             tracing::info!(%peer, ?timeout, "AMQP handshake took too long");
             return None;
+        }
+    };
+    let stop = stop.clone();
+    let opened = match shaken {
+        Shaken::Opened(opened) => *opened,
+        Shaken::Foreign(hand_over, foreign) => {
+            let (opened, origin) = *foreign;
+            return Some(hand_over.run(Greeted {
+                opened,
+                origin,
+                pending,
+                deadline,
+                stop,
+            }));
         }
     };
     let (mut session, mut events) = front.queues.open();
@@ -163,7 +178,7 @@ async fn open(
         received_bytes: 0,
         sent_bytes: 0,
     };
-    Some((Box::new(connection), events))
+    Some(Box::pin(Box::new(connection).run(events, stop)))
 }
 
 struct Connection {
@@ -236,6 +251,9 @@ enum Woken {
 
 impl Connection {
     async fn run(mut self: Box<Self>, mut events: Events, stop: CancellationToken) {
+        let connections = self.metrics.connections.clone();
+        self.metrics.connections_opened.inc();
+        connections.inc();
         let reason = self.work(&mut events, &stop).await;
         self.stop_coalescing();
         match &reason {
@@ -247,6 +265,7 @@ impl Connection {
             Err(error) => tracing::info!(peer = %self.peer, %error, "AMQP connection lost"),
         }
         Box::pin(self.leave(reason.ok(), &stop)).await;
+        connections.dec();
     }
 
     async fn work(&mut self, events: &mut Events, stop: &CancellationToken) -> io::Result<Closed> {

@@ -24,6 +24,7 @@ use std::sync::Arc;
 
 use broker_auth::Bound;
 use broker_net::Bounds;
+use broker_vhost::hand_over::HandOver;
 use broker_vhost::{Config, Front, listening};
 use futures::future::BoxFuture;
 use tokio_util::sync::CancellationToken;
@@ -31,10 +32,11 @@ use tokio_util::sync::CancellationToken;
 pub use in_process::connect_in_process;
 
 /// Accepts until `stop`, then closes every connection with 320 and returns when all are gone. Limits
-/// count over all `listeners`.
+/// count over all `listeners`, and include the connections of AMQP 1.0, which `amqp_1_0` runs.
 pub fn serve(
     listeners: Vec<Bound>,
     front: Arc<Front>,
+    amqp_1_0: HandOver,
     stop: CancellationToken,
 ) -> BoxFuture<'static, ()> {
     let Config {
@@ -48,7 +50,7 @@ pub fn serve(
         ..Bounds::default()
     };
     listening::serve(listeners, front.clone(), bounds, stop, move |accepted| {
-        let arrival = connection::Arrival::Socket(accepted.socket);
+        let arrival = connection::Arrival::Socket(accepted.socket, amqp_1_0.clone());
         let (origin, pending) = (accepted.origin, accepted.pending);
         connection::run(arrival, origin, pending, front.clone(), accepted.stop)
     })

@@ -19,6 +19,7 @@ use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
 use super::{connection, serve};
+use broker_vhost::hand_over::HandOver;
 use broker_vhost::{Config, Front, Metrics};
 use client::Client;
 
@@ -30,6 +31,11 @@ pub struct Fixture {
     /// What its queues are at.
     pub figures: broker_queue::Metrics,
     _dir: tempfile::TempDir,
+}
+
+/// Closes each connection of AMQP 1.0.
+fn no_amqp_1_0() -> HandOver {
+    HandOver::new(|_| Box::pin(async {}))
 }
 
 impl Fixture {
@@ -80,6 +86,7 @@ impl Fixture {
         tokio::spawn(serve(
             vec![(listener, Listener::plain(Kind::Amqp))],
             front.clone(),
+            no_amqp_1_0(),
             stop.clone(),
         ));
         Self {
@@ -126,7 +133,7 @@ impl Fixture {
                 listener: Listener::plain(Kind::Amqp),
                 address,
             };
-            let arrival = connection::Arrival::Socket(stream);
+            let arrival = connection::Arrival::Socket(stream, no_amqp_1_0());
             connection::run(arrival, origin, None, front, stop).await;
         });
         (Client::connect(address).await, served)

@@ -129,12 +129,12 @@ fn shown(image: &Image, connection: &Connection) -> Value {
         Some(activity) if activity.blocked => "blocked",
         Some(_) => "running",
     };
-    json!({
+    let mut shown = json!({
         "name": connection.name,
         "pid": connection.pid(),
         "node": node::name(image, connection.broker),
         "type": "network",
-        "protocol": "AMQP 0-9-1",
+        "protocol": connection.protocol.as_deref().unwrap_or("AMQP 0-9-1"),
         "state": state,
         "user": connection.user,
         "user_who_performed_action": connection.user,
@@ -154,5 +154,9 @@ fn shown(image: &Image, connection: &Connection) -> Value {
         "channels": activity.channels.len(),
         "recv_oct": activity.received_bytes,
         "send_oct": activity.sent_bytes,
-    })
+    });
+    if connection.protocol.as_deref() == Some("AMQP 1-0") {
+        shown["container_id"] = shown["client_properties"]["container_id"].clone();
+    }
+    shown
 }

@@ -5,7 +5,8 @@ use std::collections::HashMap;
 use axum::extract::{Query, State};
 use axum::routing::get;
 use axum::{Json, Router};
-use machine::metadata::image::{Image, Listener};
+pub(super) use broker_vhost::node::name;
+use machine::metadata::image::Image;
 use model::BrokerId;
 use serde_json::{Value, json};
 
@@ -20,16 +21,6 @@ pub(super) fn routes() -> Router<Api> {
     Router::new()
         .route("/nodes", get(list))
         .route("/nodes/{name}", get(show))
-}
-
-/// `millrace-ID@HOST`, where the host is the one that AMQP clients are told.
-pub(super) fn name(image: &Image, id: BrokerId) -> String {
-    let broker = image.brokers.get(&id);
-    let endpoints = broker.map(|broker| broker.endpoints.as_slice());
-    let mut endpoints = endpoints.unwrap_or_default().iter();
-    let amqp = endpoints.find(|endpoint| endpoint.listener == Listener::Amqp);
-    let host = amqp.map_or("localhost", |endpoint| &endpoint.host);
-    format!("millrace-{}@{host}", id.0)
 }
 
 /// The broker of that [`name`].

@@ -7,6 +7,8 @@ use amqp_wire::session::{Closed, Config, Event, Session as Wire};
 use amqp_wire::{Exception, ReplyCode};
 use broker_auth::{Login, Origin};
 use broker_net::{PendingLogin, Stream};
+use broker_vhost::hand_over::{HandOver, is_amqp_1_0};
+use broker_vhost::listening;
 use broker_vhost::login::Claim;
 use tokio::net::TcpStream;
 
@@ -17,9 +19,15 @@ use broker_vhost::topology::Client;
 
 /// A connection before its handshake.
 pub(crate) enum Arrival {
-    Socket(TcpStream),
+    Socket(TcpStream, HandOver),
     /// The broker knows the user already.
     InProcess(Box<(Stream, Login)>),
+}
+
+pub(super) enum Shaken {
+    Opened(Box<Opened>),
+    /// It speaks AMQP 1.0.
+    Foreign(HandOver, Box<(listening::Opened, Origin)>),
 }
 
 /// A connection that is open.
@@ -56,17 +64,38 @@ pub(super) async fn shake(
     pending: Option<&PendingLogin>,
     front: Arc<Front>,
     clock: &Clock,
-) -> std::io::Result<Option<Opened>> {
-    let (stream, mut known) = match arrival {
-        Arrival::Socket(stream) => (origin.listener.transport.open(stream).await, None),
+) -> std::io::Result<Option<Shaken>> {
+    let (stream, mut known, hand_over) = match arrival {
+        Arrival::Socket(stream, to) => {
+            (origin.listener.transport.open(stream).await, None, Some(to))
+        }
         Arrival::InProcess(both) => {
             let (stream, login) = *both;
-            (Ok(stream), Some(login))
+            (Ok(stream), Some(login), None)
         }
     };
     let stream = stream.inspect_err(|error| front.security.handshake_failed(&origin, error))?;
     let (peer, local, certificate) = (origin.address, stream.local, stream.certificate());
     let mut socket = Socket::new(stream);
+    if let Some(hand_over) = hand_over {
+        while is_amqp_1_0(&socket.input).is_none() {
+            if let Some(pending) = pending.filter(|_| socket.input.is_empty()) {
+                pending.progress();
+            }
+            socket.readable().await?;
+            if socket.try_read_little()? == Read::End {
+                return Ok(None);
+            }
+        }
+        if is_amqp_1_0(&socket.input) == Some(true) {
+            let opened = listening::Opened {
+                socket,
+                local,
+                certificate,
+            };
+            return Ok(Some(Shaken::Foreign(hand_over, Box::new((opened, origin)))));
+        }
+    }
     let mut config = Config {
         offers_external: certificate.is_some(),
         ..wire_config(&front)
@@ -110,12 +139,12 @@ pub(super) async fn shake(
                     };
                     wire.accept_open();
                     let client = Client::new(front, origin, login, name);
-                    return Ok(Some(Opened {
+                    return Ok(Some(Shaken::Opened(Box::new(Opened {
                         socket,
                         wire,
                         client,
                         local,
-                    }));
+                    }))));
                 }
                 Event::Closed {
                     reason: Closed::ByClient { .. },

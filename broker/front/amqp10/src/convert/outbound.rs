@@ -1,0 +1,216 @@
+//! A stored message as a consumer of AMQP 1.0 gets it. Nothing here can fail.
+
+use amqp_wire::{Properties as Stored, Table, Value as Field};
+use amqp10_wire::message::{
+    self, ANNOTATIONS, APPLICATION_PROPERTIES, DATA, Header, Properties, Sections,
+};
+use amqp10_wire::{Value, Writer, address};
+use broker_queue::message::Original;
+use broker_queue::{Message, Packed};
+use bytes::{Bytes, BytesMut};
+use uuid::Uuid;
+
+use super::annotations::{History, Names};
+use super::values::{distinct, milliseconds, write_field};
+use super::{ENCODED_BODY, URN};
+
+/// Headers in which the stored form of an MQTT message has its response topic, and correlation data that is no short string.
+const MQTT_REPLY_TO: &str = "x-reply-to-topic";
+const MQTT_CORRELATION: &str = "x-correlation-id";
+
+/// What the queue says about one delivery.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Occasion {
+    pub is_of_stream: bool,
+    pub redelivered: bool,
+    pub delivery_count: u32,
+    pub acquired_count: u32,
+}
+
+/// A message of another protocol.
+struct Foreign<'a> {
+    stored: Stored,
+    headers: Table,
+    /// Given if it was published by MQTT.
+    mqtt_exchange: Option<&'a str>,
+}
+
+/// Appends all sections of the message.
+#[inline]
+pub(crate) fn write(message: &Packed, occasion: Occasion, mqtt_exchange: &str, out: &mut BytesMut) {
+    let (head, payload) = message.open();
+    let header = Header {
+        durable: head.is_persistent(),
+        priority: head.priority,
+        ttl_ms: (head.expiration.filter(|_| !head.has_died()))
+            .map(|ms| ms.try_into().unwrap_or(u32::MAX)),
+        first_acquirer: !occasion.redelivered && occasion.delivery_count == 0 && !head.has_died(),
+        delivery_count: occasion.delivery_count,
+    };
+    header.write(out);
+    let history = History::of(message, &head, occasion);
+    if let Some(skeleton) = message.original(Original::AMQP_1_0)
+        && let Ok(sections) = Sections::parse_skeleton(skeleton, payload)
+    {
+        Writer::new(out).descriptor(ANNOTATIONS).map(|to| {
+            let names = history.write(to, &head);
+            for (name, value) in sections.annotations.pairs() {
+                if !name.as_text().is_some_and(|name| names.has(name)) {
+                    to.value(name).value(value);
+                }
+            }
+        });
+        return sections.write_bare(payload, out);
+    }
+    let mqtt_exchange = message.original(Original::MQTT).map(|_| mqtt_exchange);
+    let foreign = Foreign::new(Bytes::copy_from_slice(head.properties), mqtt_exchange);
+    Writer::new(out).descriptor(ANNOTATIONS).map(|to| {
+        let names = history.write(to, &head);
+        foreign.write_annotations(to, &names);
+    });
+    foreign.write_properties(out);
+    if foreign.stored.kind.as_deref() == Some(ENCODED_BODY) && message::is_encoded_body(payload) {
+        out.extend_from_slice(payload);
+    } else {
+        Writer::new(out)
+            .descriptor(DATA)
+            .value(Value::Binary(payload));
+    }
+}
+
+/// Shows `look` the properties and the application properties with which the message would be delivered.
+pub(crate) fn with_sections(
+    message: &Message,
+    mqtt_exchange: &str,
+    look: impl FnOnce(&Sections<'_>) -> bool,
+) -> bool {
+    let original = |protocol| {
+        message
+            .original
+            .as_ref()
+            .filter(|of| of.protocol == protocol)
+    };
+    if let Some(original) = original(Original::AMQP_1_0)
+        && let Ok(sections) = Sections::parse_skeleton(&original.metadata, &message.body)
+    {
+        return look(&sections);
+    }
+    let mut metadata = BytesMut::new();
+    Foreign::new(
+        message.properties.clone(),
+        original(Original::MQTT).map(|_| mqtt_exchange),
+    )
+    .write_properties(&mut metadata);
+    look(&Sections::parse_metadata(&metadata).unwrap_or_default())
+}
+
+impl<'a> Foreign<'a> {
+    fn new(properties: Bytes, mqtt_exchange: Option<&'a str>) -> Self {
+        let mut stored = Stored::parse(properties).unwrap_or_default();
+        Self {
+            headers: stored.headers.take().unwrap_or_default(),
+            stored,
+            mqtt_exchange,
+        }
+    }
+
+    /// Headers whose names begin with `x-` are annotations.
+    fn write_annotations(&self, to: &mut Writer<'_>, taken: &Names<'_>) {
+        const TYPE: &str = "x-basic-type";
+        let kind = self.stored.kind.as_deref().filter(|_| !taken.has(TYPE));
+        if let Some(kind) = kind {
+            to.symbol(TYPE).string(kind);
+        }
+        let copies = self
+            .headers
+            .get("CC")
+            .filter(|keys| matches!(keys, Field::Array(_)) && !taken.has("x-cc"));
+        if let Some(keys) = copies {
+            write_field(to.symbol("x-cc"), keys);
+        }
+        for (name, field) in distinct(&self.headers) {
+            let is_used = match name {
+                TYPE => kind.is_some(),
+                "x-cc" => copies.is_some(),
+                MQTT_REPLY_TO | MQTT_CORRELATION => self.mqtt_exchange.is_some(),
+                _ => false,
+            };
+            if name.starts_with("x-") && name.is_ascii() && !is_used && !taken.has(name) {
+                self.write_header(to.symbol(name), field);
+            }
+        }
+    }
+
+    /// The properties, and the other simple headers as application properties.
+    fn write_properties(&self, out: &mut BytesMut) {
+        let stored = &self.stored;
+        let reply_to = match (
+            self.mqtt_exchange,
+            self.headers.get(MQTT_REPLY_TO).and_then(Field::as_text),
+        ) {
+            (Some(exchange), Some(key)) => Some(address::of_exchange(exchange, key)),
+            _ => stored.reply_to.as_deref().map(address::of_queue),
+        };
+        let properties = Properties {
+            message_id: identifier(stored.message_id.as_deref()),
+            user_id: stored.user_id.as_deref().map(str::as_bytes),
+            reply_to: reply_to.as_deref(),
+            correlation_id: self.correlation_id(),
+            content_type: stored
+                .content_type
+                .as_deref()
+                .filter(|text| text.is_ascii()),
+            content_encoding: stored
+                .content_encoding
+                .as_deref()
+                .filter(|text| text.is_ascii()),
+            creation_time: stored.timestamp.map(milliseconds),
+            group_id: stored.app_id.as_deref(),
+            ..Properties::default()
+        };
+        properties.write(out);
+        let is_simple = |field: &Field| !matches!(field, Field::Array(_) | Field::Table(_));
+        let entries = distinct(&self.headers)
+            .filter(|(name, field)| !name.starts_with("x-") && is_simple(field));
+        let mut entries = entries.peekable();
+        if entries.peek().is_some() {
+            Writer::new(out)
+                .descriptor(APPLICATION_PROPERTIES)
+                .map(|to| {
+                    entries.for_each(|(name, field)| self.write_header(to.string(name), field));
+                });
+        }
+    }
+
+    /// MQTT's correlation data is binary.
+    fn correlation_id(&self) -> Value<'_> {
+        let id = identifier(self.stored.correlation_id.as_deref());
+        match (self.mqtt_exchange, id, self.headers.get(MQTT_CORRELATION)) {
+            (Some(_), Value::String(text), _) => Value::Binary(text.as_bytes()),
+            (Some(_), Value::Null, Some(Field::LongStr(bytes) | Field::Binary(bytes))) => {
+                Value::Binary(bytes)
+            }
+            _ => id,
+        }
+    }
+
+    /// MQTT's user properties are text of any length.
+    fn write_header(&self, to: &mut Writer<'_>, field: &Field) {
+        match self.mqtt_exchange.and_then(|_| field.as_text()) {
+            Some(text) => {
+                to.string(text);
+            }
+            None => write_field(to, field),
+        }
+    }
+}
+
+fn identifier(id: Option<&str>) -> Value<'_> {
+    let uuid = id
+        .and_then(|id| id.strip_prefix(URN))
+        .filter(|uuid| uuid.len() == uuid::fmt::Hyphenated::LENGTH);
+    match uuid.and_then(|uuid| Uuid::try_parse(uuid).ok()) {
+        Some(uuid) => Value::Uuid(uuid.into_bytes()),
+        None => id.map_or(Value::Null, Value::String),
+    }
+}

@@ -1,0 +1,56 @@
+//! What an error costs a client, and its condition. Both are RabbitMQ's.
+
+use amqp_wire::ReplyCode;
+use amqp10_wire::{Condition, Error};
+use broker_vhost::{Error as Refusal, publish, topology};
+
+#[derive(Debug)]
+pub(crate) enum Fault {
+    Link(Error),
+    Session(Error),
+}
+
+impl Fault {
+    pub(crate) fn link(condition: Condition, description: impl ToString) -> Self {
+        Self::Link(condition.because(description))
+    }
+
+    pub(crate) fn session(condition: Condition, description: impl ToString) -> Self {
+        Self::Session(condition.because(description))
+    }
+}
+
+impl<E: Into<Refusal>> From<E> for Fault {
+    fn from(refusal: E) -> Self {
+        let refusal = refusal.into();
+        match is_denial(&refusal) {
+            true => Self::Session(error(&refusal)),
+            false => Self::Link(error(&refusal)),
+        }
+    }
+}
+
+/// Whether the user lacks a permission.
+pub(crate) fn is_denial(refusal: &Refusal) -> bool {
+    matches!(
+        refusal,
+        Refusal::Denied(_)
+            | Refusal::Topology(topology::Error::Denied(_))
+            | Refusal::Publish(publish::Error::Denied(_))
+    )
+}
+
+pub(crate) fn error(refusal: &Refusal) -> Error {
+    let condition = match refusal.code() {
+        _ if matches!(refusal, Refusal::Publish(publish::Error::UserId { .. })) => {
+            Condition::UnauthorizedAccess
+        }
+        ReplyCode::AccessRefused => Condition::UnauthorizedAccess,
+        ReplyCode::NotFound => Condition::NotFound,
+        ReplyCode::ResourceLocked => Condition::ResourceLocked,
+        ReplyCode::PreconditionFailed => Condition::PreconditionFailed,
+        ReplyCode::NotImplemented => Condition::NotImplemented,
+        _ => Condition::InternalError,
+    };
+    condition.because(refusal)
+}

@@ -1,0 +1,238 @@
+//! Moves messages from a session's outbox into transfer frames.
+
+use std::vec;
+
+use amqp10_wire::performative::reply::{self, TRANSFER_BYTES};
+use amqp10_wire::{Condition, frame};
+use broker_queue::{Delivery, Event, Message, Packed};
+use broker_vhost::metrics::Sent;
+use bytes::{Buf as _, BytesMut};
+use machine::metadata::image::QueueKind;
+
+use super::Session;
+use super::outbox::{Item, Rest};
+use crate::context::{Context, OUTPUT_BYTES_MAX};
+use crate::convert::{self, Occasion};
+use crate::link::{Link, Outgoing};
+
+/// What a transfer needs to know of its link.
+#[derive(Clone, Copy)]
+struct Terms {
+    handle: u32,
+    is_presettled: bool,
+    message_bytes_max: u64,
+}
+
+impl Terms {
+    fn of(handle: u32, link: &Outgoing) -> Self {
+        Self {
+            handle,
+            is_presettled: link.is_presettled,
+            message_bytes_max: link.message_bytes_max,
+        }
+    }
+}
+
+impl Session {
+    /// Takes an event of the link's consumer.
+    pub(crate) fn enqueue(&mut self, cx: &mut Context, handle: u32, event: Event) {
+        self.answer_attach(cx, handle);
+        let Some((_, subscription)) = self.links.get(&handle).and_then(Link::subscription) else {
+            return;
+        };
+        let queue = &subscription.queue;
+        let named = || format!("queue '{}' in vhost '{}'", queue.name, queue.vhost);
+        let item = match event {
+            Event::Delivered { deliveries, .. } => Item::Deliveries(deliveries.into_iter()),
+            Event::Notice { notice, .. } => Item::Notice(notice),
+            Event::TimedOut { after_ms, .. } => Item::Detach(Condition::PreconditionFailed.because(format!(
+                "a delivery from {} was not settled within {after_ms} ms; settle sooner, or raise the consumer timeout",
+                named()
+            ))),
+            Event::Cancelled { .. } => Item::Detach(
+                Condition::ResourceDeleted.because(format!("{} was deleted, or its home is down", named())),
+            ),
+            Event::Confirmed { .. } => return,
+        };
+        self.outbox.push(handle, item);
+    }
+
+    /// A direct reply is dropped if its link has no credit.
+    pub(crate) fn enqueue_reply(&mut self, cx: &mut Context, handle: u32, reply: &Message) {
+        let link = self.links.get_mut(&handle).and_then(Link::outgoing);
+        let mut sent = Sent::default();
+        if let Some(link) = link.filter(|link| link.allowance.credit() > 0) {
+            let mut message = BytesMut::new();
+            convert::write(
+                &Packed::from(reply),
+                Occasion::default(),
+                &cx.config.mqtt_exchange,
+                &mut message,
+            );
+            if self
+                .outbox
+                .push_own(cx, handle, Item::Message(message.freeze()))
+                .is_ok()
+            {
+                link.allowance.count += 1;
+                sent.count(true, false);
+                return cx.client.front.metrics.delivered(sent);
+            }
+        }
+        cx.client.front.metrics.replies_dropped.inc();
+    }
+
+    pub(crate) fn can_deliver(&self) -> bool {
+        self.outbox.is_ready(self.windows.can_send())
+    }
+
+    /// Sends as much as the client's window and the output's bound allow.
+    pub(crate) fn deliver(&mut self, cx: &mut Context) {
+        while cx.has_room() && self.can_deliver() {
+            if let Some(rest) = self.outbox.rest.take() {
+                self.continue_message(cx, rest);
+                continue;
+            }
+            // Growing step by step, the output would be copied as often.
+            cx.out.reserve(
+                self.outbox
+                    .delivery_bytes()
+                    .min(OUTPUT_BYTES_MAX.saturating_sub(cx.out.len())),
+            );
+            let Some((handle, item)) = self.outbox.pop(cx) else {
+                break;
+            };
+            match item {
+                Item::Deliveries(deliveries) => self.send_deliveries(cx, handle, deliveries),
+                Item::Notice(notice) => self.tell(cx, handle, &notice),
+                Item::Detach(error) => self.fail_link(cx, handle, error),
+                Item::Flow(state) => {
+                    reply::flow(&mut cx.out, self.channel, &self.windows, Some(state))
+                }
+                Item::Message(message) => {
+                    if let Some(link) = self.links.get_mut(&handle).and_then(Link::outgoing) {
+                        let terms = Terms::of(handle, link);
+                        self.begin_message(cx, terms, |cx| cx.out.extend_from_slice(&message));
+                    }
+                }
+            }
+        }
+        self.pace_queues(cx);
+    }
+
+    fn send_deliveries(
+        &mut self,
+        cx: &mut Context,
+        handle: u32,
+        mut deliveries: vec::IntoIter<Delivery>,
+    ) {
+        let Some((link, subscription)) = self.links.get(&handle).and_then(Link::subscription)
+        else {
+            return;
+        };
+        let terms = Terms::of(handle, link);
+        let is_of_stream = matches!(subscription.queue.kind, QueueKind::Stream { .. });
+        let (first, mut sent) = (self.deliveries, Sent::default());
+        while cx.has_room()
+            && self.windows.can_send()
+            && self.outbox.rest.is_none()
+            && let Some(delivery) = deliveries.next()
+        {
+            let occasion = Occasion {
+                is_of_stream,
+                redelivered: delivery.redelivered,
+                delivery_count: delivery.delivery_count,
+                acquired_count: delivery.acquired_count,
+            };
+            let write = |cx: &mut Context| {
+                convert::write(
+                    &delivery.message,
+                    occasion,
+                    &cx.config.mqtt_exchange,
+                    &mut cx.out,
+                )
+            };
+            let Some(number) = self.begin_message(cx, terms, write) else {
+                break;
+            };
+            sent.count(terms.is_presettled, delivery.redelivered);
+            if !terms.is_presettled {
+                self.unsettled.insert(number, delivery.receipt);
+            }
+        }
+        cx.client.front.metrics.delivered(sent);
+        if let Some(link) = self.links.get_mut(&handle).and_then(Link::outgoing) {
+            link.allowance.count += self.deliveries - first;
+            if !deliveries.as_slice().is_empty() {
+                self.outbox.put_back(handle, deliveries);
+            }
+        }
+    }
+
+    /// Sends the first frame of a message, which `write` appends to the output. The answer is the delivery's number, or
+    /// `None` if the message is too large for the link, which is detached then.
+    #[inline]
+    fn begin_message(
+        &mut self,
+        cx: &mut Context,
+        terms: Terms,
+        write: impl FnOnce(&mut Context),
+    ) -> Option<u64> {
+        let Terms {
+            handle,
+            is_presettled: is_settled,
+            message_bytes_max,
+        } = terms;
+        let (start, number, id) = (cx.out.len(), self.deliveries, self.deliveries as u32);
+        reply::transfer(&mut cx.out, self.channel, handle, id, is_settled, false);
+        write(cx);
+        let bytes = cx.out.len() - start - TRANSFER_BYTES;
+        if message_bytes_max > 0 && bytes as u64 > message_bytes_max {
+            cx.out.truncate(start);
+            let text = format!(
+                "message size ({bytes} bytes) > maximum message size ({message_bytes_max} bytes) of the link"
+            );
+            self.fail_link(cx, handle, Condition::MessageSizeExceeded.because(text));
+            return None;
+        }
+        self.deliveries += 1;
+        if TRANSFER_BYTES + bytes <= cx.terms.frame_max as usize {
+            frame::seal(&mut cx.out, start);
+            self.windows.send();
+        } else {
+            let payload = cx.out.split_off(start).freeze().slice(TRANSFER_BYTES..);
+            self.continue_message(
+                cx,
+                Rest {
+                    handle,
+                    id,
+                    is_settled,
+                    payload,
+                },
+            );
+        }
+        Some(number)
+    }
+
+    /// Sends one frame.
+    fn continue_message(&mut self, cx: &mut Context, mut rest: Rest) {
+        let bytes = rest
+            .payload
+            .len()
+            .min(cx.terms.frame_max as usize - TRANSFER_BYTES);
+        let (start, more) = (cx.out.len(), bytes < rest.payload.len());
+        reply::transfer(
+            &mut cx.out,
+            self.channel,
+            rest.handle,
+            rest.id,
+            rest.is_settled,
+            more,
+        );
+        cx.out.extend_from_slice(&rest.payload[..bytes]);
+        frame::seal(&mut cx.out, start);
+        self.windows.send();
+        rest.payload.advance(bytes);
+        self.outbox.rest = more.then_some(rest);
+    }
+}

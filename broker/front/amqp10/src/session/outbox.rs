@@ -1,0 +1,146 @@
+//! What a session has to send in order with its transfers. It waits here only for the client's window or for the socket.
+
+use std::collections::VecDeque;
+use std::vec;
+
+use amqp10_wire::performative::reply::LinkState;
+use amqp10_wire::{Condition, Error};
+use broker_queue::{Delivery, Notice};
+use bytes::Bytes;
+
+use crate::context::Context;
+
+/// What each message or item counts beside its bytes.
+const ITEM_BYTES: usize = 128;
+/// Above this many waiting bytes the queues of a session lose their credit, until the outbox is empty.
+const PAUSE_BYTES: usize = 1 << 20;
+
+#[derive(Default)]
+pub(super) struct Outbox {
+    /// The frames of a message that has begun.
+    pub rest: Option<Rest>,
+    /// With the handle of their link.
+    items: VecDeque<(u32, Item)>,
+    /// Of the deliveries among them.
+    delivery_bytes: usize,
+    pub is_paused: bool,
+}
+
+pub(super) struct Rest {
+    pub handle: u32,
+    pub id: u32,
+    pub is_settled: bool,
+    pub payload: Bytes,
+}
+
+pub(super) enum Item {
+    Deliveries(vec::IntoIter<Delivery>),
+    Notice(Notice),
+    /// The consumer's last event.
+    Detach(Error),
+    /// An encoded reply. Its link has counted it.
+    Message(Bytes),
+    Flow(LinkState),
+}
+
+impl Item {
+    fn delivery_bytes(&self) -> usize {
+        match self {
+            Self::Deliveries(deliveries) => deliveries
+                .as_slice()
+                .iter()
+                .map(|of| of.message.encoded().len() + ITEM_BYTES)
+                .sum(),
+            _ => 0,
+        }
+    }
+
+    /// Of what the front has made itself.
+    fn own_bytes(&self) -> usize {
+        match self {
+            Self::Message(message) => message.len() + ITEM_BYTES,
+            Self::Flow(_) => ITEM_BYTES,
+            _ => 0,
+        }
+    }
+
+    fn needs_window(&self) -> bool {
+        matches!(self, Self::Deliveries(_) | Self::Message(_))
+    }
+}
+
+impl Outbox {
+    pub(super) fn is_empty(&self) -> bool {
+        self.rest.is_none() && self.items.is_empty()
+    }
+
+    pub(super) fn is_congested(&self) -> bool {
+        self.delivery_bytes > PAUSE_BYTES
+    }
+
+    pub(super) fn delivery_bytes(&self) -> usize {
+        self.delivery_bytes
+    }
+
+    /// Whether its next frame can go out, given whether the client's window is open.
+    pub(super) fn is_ready(&self, has_window: bool) -> bool {
+        match (&self.rest, self.items.front()) {
+            (Some(_), _) => has_window,
+            (None, Some((_, item))) => has_window || !item.needs_window(),
+            (None, None) => false,
+        }
+    }
+
+    /// For what a queue has said. Credit bounds it.
+    pub(super) fn push(&mut self, handle: u32, item: Item) {
+        self.delivery_bytes += item.delivery_bytes();
+        self.items.push_back((handle, item));
+    }
+
+    /// For replies and flows of the front itself. `millrace.amqp.replies.bytes.max` bounds them.
+    pub(super) fn push_own(
+        &mut self,
+        cx: &mut Context,
+        handle: u32,
+        item: Item,
+    ) -> Result<(), Error> {
+        let bytes_max = cx.client.front.config.replies_bytes_max;
+        if cx.unsent_bytes >= bytes_max {
+            return Err(Condition::ResourceLimitExceeded.because(format!(
+                "more than {bytes_max} bytes of replies wait for the session's incoming window"
+            )));
+        }
+        cx.unsent_bytes += item.own_bytes();
+        self.items.push_back((handle, item));
+        Ok(())
+    }
+
+    pub(super) fn pop(&mut self, cx: &mut Context) -> Option<(u32, Item)> {
+        let (handle, item) = self.items.pop_front()?;
+        self.delivery_bytes -= item.delivery_bytes();
+        cx.unsent_bytes -= item.own_bytes();
+        if self.items.is_empty() {
+            // An idle session keeps no buffer.
+            self.items.shrink_to(1);
+        }
+        Some((handle, item))
+    }
+
+    /// Deliveries that were popped and not sent are the next again.
+    pub(super) fn put_back(&mut self, handle: u32, deliveries: vec::IntoIter<Delivery>) {
+        let item = Item::Deliveries(deliveries);
+        self.delivery_bytes += item.delivery_bytes();
+        self.items.push_front((handle, item));
+    }
+
+    pub(super) fn forget(&mut self, cx: &mut Context, handle: u32) {
+        self.rest.take_if(|rest| rest.handle == handle);
+        self.items.retain(|(of, item)| {
+            if *of == handle {
+                self.delivery_bytes -= item.delivery_bytes();
+                cx.unsent_bytes -= item.own_bytes();
+            }
+            *of != handle
+        });
+    }
+}
