@@ -1,0 +1,360 @@
+//! One client connection: one task that carries out the frames in order, and writes all answers at once.
+//!
+//! A frame that waits for the metadata group or a queue's host holds up the frames and deliveries behind it, as in
+//! RabbitMQ. A confirm holds up only later replies. Nothing is read while too many publishes, replies or output bytes wait,
+//! or while the client publishes and a broker is short of memory or disk.
+
+mod delivering;
+mod leaving;
+mod sending;
+mod subscribing;
+mod watched;
+
+use std::collections::{BTreeMap, HashMap, HashSet, VecDeque};
+use std::io;
+use std::sync::Arc;
+
+use broker_queue::{ChannelId, Consumer, Event, Events, Session};
+use broker_vhost::listening::Accepted;
+use broker_vhost::memory_charge::MemoryCharge;
+use broker_vhost::publisher::Publisher;
+use broker_vhost::revocation::Revocation;
+use broker_vhost::topology::Client;
+use broker_vhost::tracking::{Control, Tracked};
+use broker_vhost::{Front, consumer};
+use bytes::Bytes;
+use futures::FutureExt as _;
+use stomp_wire::{Command, Decoder, Frame};
+use tokio::sync::watch;
+use tokio::time::Instant;
+
+use crate::error::Error;
+use crate::handshake::{self, Connected};
+use crate::link::{Link, until};
+use crate::replies::{Replies, Reply};
+use crate::subscription::Tag;
+use crate::transaction::{self, Transactions};
+use crate::unacked::Unacked;
+use crate::{Config, header};
+use delivering::Pending;
+use subscribing::Subscription;
+
+/// Runs one connection to its end. What happens once is boxed, because an idle task is as large as its largest future.
+pub(crate) async fn run(accepted: Accepted, front: Arc<Front>, config: Arc<Config>) {
+    // Followed from before the login, so that no change is missed.
+    let mut changes = front.security.changes();
+    changes.mark_unchanged();
+    let opening = async {
+        Some(Connection::new(
+            handshake::open(accepted, &front, &config).await?,
+            changes,
+        ))
+    };
+    let Some(mut connection) = Box::pin(opening).await else {
+        return;
+    };
+    front.metrics.stomp_connections.inc();
+    let end = loop {
+        if let Err(end) = connection.step().await {
+            break end;
+        }
+    };
+    Box::pin(connection.leave(end)).await;
+}
+
+struct Connection {
+    link: Link,
+    decoder: Decoder,
+    client: Client,
+    access: Revocation,
+    tracked: Tracked,
+    session_id: String,
+    session: Session,
+    events: Events,
+    /// Of the publishes, and of the subscriptions that acknowledge.
+    channel: ChannelId,
+    /// Of the subscriptions with `ack:auto`. They leave before the last confirms are awaited.
+    auto_channel: ChannelId,
+    publisher: Publisher,
+    /// The broker's lease has not been checked since the last read.
+    needs_lease: bool,
+    /// The queues of `/queue/` destinations that this connection has declared.
+    declared: HashSet<String>,
+    /// Includes those that have ended but whose last deliveries may still come.
+    subscriptions: BTreeMap<Consumer, Subscription>,
+    active: HashMap<Tag, Consumer>,
+    /// What queues have said and is not in the output yet.
+    pending: VecDeque<Pending>,
+    last_delivery: u64,
+    unacked: Unacked,
+    replies: Replies,
+    transactions: Transactions,
+}
+
+/// Why a connection ends.
+enum End {
+    /// With the receipt that the client asks for.
+    Disconnect(Option<Bytes>),
+    Error(Box<Error>),
+    Lost(io::Error),
+}
+
+/// Why the input was left before its end.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Held {
+    /// Too much output or too many replies wait.
+    Backlog,
+    /// Too many publishes are under way.
+    SessionFull,
+    /// A publish is next, and some broker is short of memory or disk.
+    Alarm,
+}
+
+enum Woken {
+    Readable(io::Result<()>),
+    Writable(io::Result<()>),
+    Queues(Vec<Event>),
+    Control(Control),
+    Access,
+    Capacity,
+    Deadline,
+    Stop,
+}
+
+impl From<Error> for End {
+    fn from(error: Error) -> Self {
+        Self::Error(Box::new(error))
+    }
+}
+
+impl From<io::Error> for End {
+    fn from(error: io::Error) -> Self {
+        Self::Lost(error)
+    }
+}
+
+impl Connection {
+    fn new(connected: Connected, changes: watch::Receiver<()>) -> Box<Self> {
+        let client = connected.client;
+        let front = &client.front;
+        let (mut session, mut events) = front.queues.open();
+        events.pace_drains(session.caller());
+        session.mark_as_live();
+        if let Some(wait_max) = front.config.publish_wait_max {
+            session.wait_at_most(wait_max);
+        }
+        if front.config.nacks_count {
+            session.count_requeues_by_default();
+        }
+        Box::new(Self {
+            link: connected.link,
+            decoder: connected.decoder,
+            access: Revocation::new(&client, changes),
+            tracked: connected.tracked,
+            session_id: connected.session_id,
+            channel: session.open_channel(),
+            auto_channel: session.open_channel(),
+            session,
+            events,
+            publisher: Publisher::new(&client),
+            needs_lease: true,
+            declared: HashSet::new(),
+            subscriptions: BTreeMap::new(),
+            active: HashMap::new(),
+            pending: VecDeque::new(),
+            last_delivery: 0,
+            unacked: Unacked::default(),
+            replies: Replies::new(MemoryCharge::of(&front.waiting_bytes)),
+            transactions: Transactions::new(front),
+            client,
+        })
+    }
+
+    /// Does all that can be done now, and waits for the next thing to happen.
+    async fn step(&mut self) -> Result<(), End> {
+        if self.access.is_watched() {
+            let checking = self.access.check(&self.client);
+            self.link
+                .beside(&self.client.front, checking)
+                .await?
+                .map_err(Error::from)?;
+        }
+        let held = self.input().await?;
+        self.flush()?;
+        self.deliver_pending()?;
+        self.link.beat_if_due();
+        self.link.write()?;
+        self.link.socket.trim_input();
+        // Blocked publishers must not use up the room that consumers need to end the shortage.
+        let unfinished = match held {
+            Some(Held::Alarm) => 0,
+            _ => self.decoder.held_bytes() + self.link.socket.input.len(),
+        };
+        self.link.pace.count(&self.client.front, unfinished)?;
+        let resumes_input = held == Some(Held::Backlog) && !self.has_backlog();
+        if resumes_input || (!self.pending.is_empty() && self.link.has_room()) {
+            tokio::task::yield_now().await;
+            return Ok(());
+        }
+        let has_capacity = self.session.capacity().now_or_never().is_some();
+        let listens =
+            held.is_none() && has_capacity && !self.has_backlog() && self.link.pace.has_room();
+        let awaits_capacity =
+            !has_capacity || matches!(held, Some(Held::SessionFull | Held::Alarm));
+        match self.wait(listens, awaits_capacity).await {
+            Woken::Readable(ready) => {
+                ready?;
+                self.read()?;
+                // `readable` does not yield while the client keeps sending.
+                tokio::task::coop::consume_budget().await;
+            }
+            Woken::Writable(ready) => ready?,
+            Woken::Queues(events) => self.queue_events(events),
+            Woken::Control(control) => self.control(control)?,
+            Woken::Access => self.review_access()?,
+            Woken::Capacity => {}
+            Woken::Deadline => self.check_client(listens)?,
+            Woken::Stop => return Err(Error::shutdown().into()),
+        }
+        Ok(())
+    }
+
+    async fn wait(&mut self, listens: bool, awaits_capacity: bool) -> Woken {
+        let link = &mut self.link;
+        let has_output = link.has_output();
+        // Asking for events states that all earlier deliveries are written.
+        let delivers = !has_output && self.pending.is_empty();
+        let slow = link.pace.deadline(&self.client.front, has_output, listens);
+        let silent = link.silent_at().filter(|_| listens);
+        let deadline = [slow, silent, link.beat_at(), self.access.deadline()]
+            .into_iter()
+            .flatten()
+            .min();
+        let awaits_room = !link.pace.has_room();
+        tokio::select! {
+            ready = link.socket.readable(), if listens => Woken::Readable(ready),
+            ready = link.socket.writable(), if has_output => Woken::Writable(ready),
+            events = self.events.recv(), if delivers => Woken::Queues(events),
+            Some(control) = self.tracked.controls.recv() => Woken::Control(control),
+            () = self.access.changed() => Woken::Access,
+            () = self.session.capacity(), if awaits_capacity => Woken::Capacity,
+            () = link.pace.admit(), if awaits_room => Woken::Capacity,
+            () = until(deadline) => Woken::Deadline,
+            () = link.stop.cancelled() => Woken::Stop,
+        }
+    }
+
+    fn read(&mut self) -> io::Result<bool> {
+        self.needs_lease = true;
+        self.link.read(self.session.is_short())
+    }
+
+    /// Gives up a client that is too slow or silent. Its heart-beats may wait in the socket, if that was not read for a while.
+    fn check_client(&mut self, listens: bool) -> io::Result<()> {
+        if let Some(error) = self.link.pace.too_slow(&self.client.front) {
+            return Err(error);
+        }
+        if listens
+            && self.link.silent_at().is_some_and(|at| at <= Instant::now())
+            && !self.read()?
+        {
+            return Err(io::Error::new(
+                io::ErrorKind::TimedOut,
+                "the client has missed its heart-beats",
+            ));
+        }
+        Ok(())
+    }
+
+    fn has_backlog(&self) -> bool {
+        let (config, waiting) = (&self.client.front.config, &self.replies.charge);
+        // The bound of the broker pauses only a connection with replies of its own, because their end wakes it.
+        let total_max = config.contents_bytes_max.max(config.waiting_bytes_max);
+        let has_too_many =
+            || waiting.own() >= config.waiting_bytes_max || waiting.total() >= total_max;
+        !self.link.has_room() || (!self.replies.is_empty() && has_too_many())
+    }
+
+    /// Carries out the frames in the input, until it is used up or too much waits.
+    async fn input(&mut self) -> Result<Option<Held>, End> {
+        while !self.link.socket.input.is_empty() {
+            if self.has_backlog() {
+                return Ok(Some(Held::Backlog));
+            }
+            if self.session.is_full() {
+                return Ok(Some(Held::SessionFull));
+            }
+            let input = &mut self.link.socket.input;
+            if self.session.is_short() && self.decoder.is_before_publish(input) {
+                self.session.block_if_short();
+                return Ok(Some(Held::Alarm));
+            }
+            let Some(frame) = self.decoder.decode(input).map_err(Error::from)? else {
+                break;
+            };
+            if frame.command == Command::Disconnect {
+                return Err(End::Disconnect(header::receipt(&frame)));
+            }
+            if let Err(mut error) = self.carry_out(&frame).await {
+                error.receipt = error.receipt.or_else(|| header::receipt(&frame));
+                if error.is_fatal {
+                    return Err(error.into());
+                }
+                tracing::debug!(peer = %self.peer(), detail = ?error.detail, "STOMP frame refused");
+                self.replies.push(Reply::Error(Box::new(error)));
+            }
+        }
+        Ok(None)
+    }
+
+    async fn carry_out(&mut self, frame: &Frame) -> Result<(), Error> {
+        let front = &self.client.front;
+        match &frame.command {
+            // These two have a receipt that waits for a queue.
+            Command::Send => return self.send(frame).await,
+            Command::Unsubscribe => return Box::pin(self.unsubscribe(frame)).await,
+            Command::Subscribe => Box::pin(self.subscribe(frame)).await?,
+            Command::Ack | Command::Nack => self.settle(frame)?,
+            Command::Begin => self.transactions.begin(front, transaction::id(frame)?)?,
+            Command::Commit => Box::pin(self.commit(frame)).await?,
+            Command::Abort => drop(self.transactions.end(front, transaction::id(frame)?)?),
+            Command::Connect | Command::Stomp => {
+                return Err(Error::new("Illegal command", "You have logged in already").fatal());
+            }
+            other => {
+                let detail = format!("Could not interpret command \"{}\"\n", other.name());
+                return Err(Error::new("Bad command", detail));
+            }
+        }
+        if let Some(receipt) = header::receipt(frame) {
+            self.replies.push(Reply::Receipt(Some(receipt)));
+        }
+        Ok(())
+    }
+
+    /// Moves the replies that are due into the output, and sends what has gathered for queues.
+    fn flush(&mut self) -> Result<(), Error> {
+        while let Some(reply) = self.replies.pop() {
+            match reply {
+                Reply::Receipt(None) => {}
+                Reply::Receipt(Some(receipt)) => self.link.send_receipt(&receipt),
+                Reply::Error(error) if error.is_fatal => {
+                    self.replies.clear();
+                    return Err(*error);
+                }
+                Reply::Error(error) => self.link.send_error(&error, None),
+                Reply::Settle(receipts, outcome) => {
+                    let metrics = &self.client.front.metrics;
+                    consumer::settle(&mut self.session, receipts.into_iter(), outcome, metrics);
+                }
+            }
+        }
+        self.session.flush();
+        self.publisher.flush(&self.client);
+        Ok(())
+    }
+
+    fn peer(&self) -> std::net::SocketAddr {
+        self.client.access.permissions.origin.address
+    }
+}
