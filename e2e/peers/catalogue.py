@@ -5,12 +5,14 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
+import amqp10_rows
 import coordinators
 import kafka_tools
 import large_cluster
 import ledgers
 import memory
 import moves
+import mqtt_rows
 import objects
 import partitions
 import production
@@ -19,12 +21,14 @@ import rabbit_tools
 import schema_checks
 import targets
 import workloads
-from servers import (Apart, Kafka, KafkaWithRetention, KafkaWithTls, Millrace, MillraceInMemory, MillraceWithAcls, MillraceWithoutAcls,
-                     MillraceWithoutChecks, MillraceWithoutLedger, MillraceWithRetention, MillraceWithTls, Rabbit, RabbitWithTls, script)
+from servers import (Apart, Kafka, KafkaWithRetention, KafkaWithTls, Millrace, MillraceInMemory, MillraceWithAcls, MillraceWithMqtt,
+                     MillraceWithoutAcls, MillraceWithoutChecks, MillraceWithoutLedger, MillraceWithRetention, MillraceWithTls, Rabbit,
+                     RabbitWithMqtt, RabbitWithTls, script)
 from turns import Group, Row, Side, rehearse
 
 KAFKA, RABBIT, ALONE = (Kafka, Millrace), (Rabbit, Millrace), (Millrace,)
 KAFKA_TLS, RABBIT_TLS = (KafkaWithTls, MillraceWithTls), (RabbitWithTls, MillraceWithTls)
+RABBIT_MQTT = (RabbitWithMqtt, MillraceWithMqtt)
 
 
 def light_load(side: Side, scale: float) -> None:
@@ -59,8 +63,14 @@ METADATA = [
     Group({"few-topics": objects.few_topics}, KAFKA, 1, kept=True, warm=rehearse),
     Group({"few-queues": objects.few_queues}, RABBIT, 1),
 ]
+PROTOCOLS = [
+    *separately({"mqtt-idle": mqtt_rows.idle, "mqtt-fanout": mqtt_rows.fanout}, RABBIT_MQTT, 1),
+    Group({"mqtt-qos1": mqtt_rows.replicated}, RABBIT_MQTT, 3),
+    Group({"amqp10-classic": amqp10_rows.classic}, RABBIT, 1),
+    Group({"amqp10-quorum": amqp10_rows.quorum}, RABBIT, 3),
+]
 GROUPS = [
-    *APPLICATIONS, *FEATURES, *PRODUCTION, *METADATA,
+    *APPLICATIONS, *FEATURES, *PRODUCTION, *METADATA, *PROTOCOLS,
     Group({"ledger": ledgers.rate}, (MillraceWithoutLedger, Millrace), 3),
     Group({"large-ledger": ledgers.growth}, ALONE, 3, once=True),
     Group({"rebalance": moves.there_and_back}, ALONE, moves.NODES),
@@ -88,7 +98,7 @@ def names(groups: list[Group]) -> list[str]:
 
 ROWS = names(GROUPS)
 SETS = {"applications": names(APPLICATIONS), "features": names(FEATURES), "production": names(PRODUCTION), "metadata": names(METADATA),
-        "targets": list(targets.LINES)}
+        "protocols": names(PROTOCOLS), "targets": list(targets.LINES)}
 # Their goals are relative to an older build.
 NEED_OLDER = {"perf-classic", "perf-quorum"}
 NEED_PERF_TEST = {"perf-classic", "perf-paced", "perf-quorum", "perf-tls-classic"}

@@ -32,7 +32,7 @@ def through(server, scale: float, kind: str, size: int, *more: object) -> dict:
     with Meter(server.pids()) as m:
         r = run(records)
     found = {"msg/s": r["msgs_s"], "confirm p99 ms": r["confirm"]["p99_ms"], "broker CPU us/msg": m.cpu_s / r["records"] * 1e6}
-    if "-library" in more:
+    if "-library" in more or "-amqp10" in more:
         found["client CPU us/msg"] = r["run_cpu_s"] / r["records"] * 1e6
     return found
 

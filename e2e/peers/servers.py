@@ -14,6 +14,7 @@ import subprocess
 import sys
 import tempfile
 import time
+import urllib.parse
 import urllib.request
 
 from meter import thread_seconds
@@ -241,6 +242,21 @@ class RabbitWithTls(Rabbit):
         self.env["RABBIT_TLS"] = credentials(work)
 
 
+class RabbitWithMqtt(Rabbit):
+    def __init__(self, work: str, nodes: int):
+        super().__init__(work, nodes)
+        # With the usual limit of 2 GB, 10,000 connections could raise its memory alarm.
+        self.env |= {"PROTOCOLS": "1", "RABBIT_MEM": "6GB"}
+
+    def start(self) -> float:
+        # It inherits the limit, and does not raise it.
+        hard = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+        resource.setrlimit(resource.RLIMIT_NOFILE, (min(20_000, hard), hard))
+        seconds = super().start()
+        self.mqtt = ",".join(f"127.0.0.1:{urllib.parse.urlsplit(url).port + 30}" for url in self.urls.split(","))
+        return seconds
+
+
 class Millrace(Server):
     name = "Millrace"
     patience_s = 5
@@ -418,6 +434,16 @@ class MillraceWithRetention(FromProperties):
 class MillraceWithAdmin(FromProperties):
     first_port = 23500
     listeners = (*FromProperties.listeners, "ADMIN")
+
+
+class MillraceWithMqtt(FromProperties):
+    first_port = 23600
+    listeners = (*FromProperties.listeners, "MQTT")
+
+    def __init__(self, work: str, nodes: int, first_port: int = first_port):
+        self.first_port = first_port
+        super().__init__(work, nodes)
+        self.mqtt = ",".join(self.address("MQTT", node) for node in range(nodes))
 
 
 class MillraceInMemory(MillraceWithAdmin):

@@ -1,4 +1,6 @@
-"""The set `targets`: the workloads in which a peer has won, or a feature has cost too much. Makes their short table from the samples."""
+"""The set `targets`: the workloads in which a peer has won, or a feature has cost too much, and those of MQTT and AMQP 1.0.
+
+Makes their short table from the samples."""
 
 import statistics
 from collections.abc import Collection, Iterator, Sequence
@@ -50,6 +52,21 @@ LINES = {
         Line("Three brokers with many partitions start: s", "Restart of three brokers", "s until all partitions are served"),
         Line("Three brokers with many partitions stop: s", "Restart of three brokers", "s to stop"),
     ],
+    "mqtt-idle": [
+        Line("An idle MQTT connection with a subscription: KiB", "MQTT idle,", "KiB each"),
+        Line("All idle MQTT connections: anonymous MB", "MQTT idle,", "anonymous MB added"),
+    ],
+    "mqtt-qos1": [
+        Line("MQTT QoS 1 into a replicated topic, beside a quorum queue: msg/s", "MQTT QoS 1 into a topic,", "msg/s"),
+        Line("MQTT QoS 1 into a quorum queue: msg/s", "MQTT QoS 1 into a quorum queue,", "msg/s"),
+    ],
+    "mqtt-fanout": [
+        Line(f"MQTT QoS 0 to many subscribers, {how}: CPU us/delivery", f"MQTT QoS 0 {how}", "broker CPU us/delivery") for how in ("singly", "in bursts")
+    ],
+    **{f"amqp10-{kind}": [
+        Line(f"AMQP 1.0, {kind}: msg/s", f"AMQP 1.0 {kind},", "msg/s"),
+        Line(f"AMQP 1.0, {kind}: CPU, of that for AMQP 0-9-1", f"AMQP 1.0 {kind},", "CPU, of that for 0-9-1"),
+    ] for kind in ("classic", "quorum")},
 }
 
 

@@ -15,6 +15,9 @@ import (
 // publish sends n messages to queue i. Confirms arrive in order (the library re-sequences them), so a
 // counter and a ring of send times are enough.
 func publish(ctx context.Context, i int, n int64) (lat []int64, nacks int64) {
+	if *amqp10 {
+		return dialWire10(i, qn(i), false).publishAll(n), 0
+	}
 	if name := qn(i); !*library {
 		return dialWire(i).publishAll("", n, func(int64) string { return name }), 0
 	}
@@ -84,6 +87,11 @@ func doPublish(ctx context.Context) {
 }
 
 func consume(ctx context.Context, i int, want int64, got *atomic.Int64) {
+	if *amqp10 {
+		dialWire10(i, qn(i), true).settleAll(want)
+		got.Add(want)
+		return
+	}
 	if !*library {
 		dialWire(i).subscribe(qn(i)).settleAll(want, basicAck)
 		got.Add(want)

@@ -45,8 +45,8 @@ type wire struct {
 
 func shortString(to []byte, s string) []byte { return append(append(to, byte(len(s))), s...) }
 
-// dialWire connects client i, without heartbeats, for -timeout at most.
-func dialWire(i int) *wire {
+// dialSocket connects client i for -timeout at most.
+func dialSocket(i int) (*wire, amqp.URI) {
 	all := strings.Split(*urls, ",")
 	uri, err := amqp.ParseURI(all[i%len(all)])
 	die(err)
@@ -60,7 +60,13 @@ func dialWire(i int) *wire {
 		conn = tls.Client(conn, config)
 	}
 	die(conn.SetDeadline(time.Now().Add(*timeout)))
-	w := &wire{conn: conn, in: bufio.NewReaderSize(conn, 2*frameMax), out: []byte("AMQP\x00\x00\x09\x01")}
+	return &wire{conn: conn, in: bufio.NewReaderSize(conn, 2*frameMax)}, uri
+}
+
+// dialWire logs client i in, without heartbeats.
+func dialWire(i int) *wire {
+	w, uri := dialSocket(i)
+	w.out = []byte("AMQP\x00\x00\x09\x01")
 	w.await(connectionStart)
 	login := "\x00" + uri.Username + "\x00" + uri.Password
 	start := be.AppendUint32(shortString(make([]byte, 4), "PLAIN"), uint32(len(login)))

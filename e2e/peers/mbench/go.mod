@@ -1,0 +1,3 @@
+module mbench
+
+go 1.26
