@@ -45,6 +45,7 @@ mod reconfigure;
 mod restore;
 mod serving;
 mod sockets;
+mod stomp;
 
 /// How long a stopping broker waits for its leaderships to be taken over.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(30);

@@ -268,6 +268,10 @@ impl Serving {
         };
         let bound = sockets.take_queue_protocol(QueueProtocol::Mqtt, &listeners);
         fronts.spawn(gate.before(super::mqtt::serve(devices, bound, &telemetry, &stop)));
+        let bound = sockets.take_queue_protocol(QueueProtocol::Stomp, &listeners);
+        if let Some(stomp) = super::stomp::serve(bound, &amqp, &config, &telemetry, &stop) {
+            fronts.spawn(gate.before(stomp));
+        }
         let (shovels, shovelling) = links::shovels(&amqp, &outbound, &mesh, &figures, &stop);
         fronts.spawn(shovelling);
         let survey = management::Survey::start(management::Parts {
