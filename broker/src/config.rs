@@ -29,6 +29,8 @@ pub struct Config {
     pub manifests: Option<Arc<dyn api::manifest::Manifests>>,
     /// Set for a broker that is configured by the variables of a container.
     pub container: Option<Container>,
+    /// The broker starts without a listener for MQTT or STOMP that it cannot bind. Local mode sets it.
+    pub are_plugins_optional: bool,
 }
 
 /// The users and definitions that a broker imports before it accepts clients.
@@ -150,6 +152,7 @@ impl Config {
             restore: broker_backup::restore::Settings::of(&base)?,
             manifests: None,
             container: None,
+            are_plugins_optional: false,
             base,
         };
         config.check(problems);

@@ -470,7 +470,11 @@ pub struct Resources {
     validation = Rule::new("!has(self.management) || !(self.management.port in [9644, 7644, self.kafka.port, self.amqp.port])")
         .message("the port of listeners.management is taken"),
     validation = Rule::new("!has(self.registry) || !(self.registry.port in [9644, 7644, self.kafka.port, self.amqp.port] || has(self.management) && self.management.port == self.registry.port)")
-        .message("the port of listeners.registry is taken")
+        .message("the port of listeners.registry is taken"),
+    validation = Rule::new(has_own_port("mqtt")).message("the port of listeners.mqtt is taken"),
+    validation = Rule::new(has_own_port("webMqtt")).message("the port of listeners.webMqtt is taken"),
+    validation = Rule::new(has_own_port("stomp")).message("the port of listeners.stomp is taken"),
+    validation = Rule::new(has_own_port("webStomp")).message("the port of listeners.webStomp is taken")
 )]
 #[serde(rename_all = "camelCase")]
 pub struct Listeners {
@@ -484,6 +488,18 @@ pub struct Listeners {
     /// The schema registry; 8081 is what its clients expect. Absent: not served.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub registry: Option<Listener>,
+    /// MQTT; 1883 is RabbitMQ's port. Absent: not served.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub mqtt: Option<Listener>,
+    /// MQTT over WebSockets, at the path /ws; 15675 is RabbitMQ's port. Absent: not served.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub web_mqtt: Option<Listener>,
+    /// STOMP; 61613 is RabbitMQ's port. Absent: not served.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stomp: Option<Listener>,
+    /// STOMP over WebSockets, at the path /ws; 15674 is RabbitMQ's port. Absent: not served.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub web_stomp: Option<Listener>,
     /// Listeners for clients outside the Kubernetes cluster.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 8))]
@@ -498,6 +514,10 @@ impl Default for Listeners {
             amqp: amqp_listener(),
             management: None,
             registry: None,
+            mqtt: None,
+            web_mqtt: None,
+            stomp: None,
+            web_stomp: None,
             external: Vec::new(),
         }
     }
@@ -508,6 +528,18 @@ impl Default for Listeners {
 pub struct Listener {
     #[schemars(range(min = 1024, max = 65535))]
     pub port: i32,
+}
+
+/// The rule that an optional listener has none of the ports of those before it.
+fn has_own_port(field: &str) -> String {
+    let optional = ["management", "registry", "mqtt", "webMqtt", "stomp"].into_iter();
+    let earlier: String = optional
+        .take_while(|other| *other != field)
+        .map(|other| format!(" && (!has(self.{other}) || self.{other}.port != self.{field}.port)"))
+        .collect();
+    format!(
+        "!has(self.{field}) || (!(self.{field}.port in [9644, 7644, self.kafka.port, self.amqp.port]){earlier})"
+    )
 }
 
 fn three() -> i32 {

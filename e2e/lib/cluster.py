@@ -22,6 +22,12 @@ def binary(profile: str = "dev") -> str:
     return chosen.stdout.strip()
 
 
+def plugin_ports(offset: int) -> list[str]:
+    """The arguments with which at most 5 brokers serve MQTT and STOMP. STOMP's usual port and the offset would pass 65535."""
+    ports = {"mqtt": 1883, "mqtt_ws": 15875, "stomp": 1888, "stomp_ws": 15865}
+    return [f"--port={name}={port + offset}" for name, port in ports.items()]
+
+
 @dataclass
 class Local:
     process: subprocess.Popen[bytes]
@@ -83,6 +89,8 @@ def launch(millrace: str, data: Path, *arguments: object, env: Mapping[str, str]
     log, ready = data.with_name("log"), data.with_name("ready")
     ready.unlink(missing_ok=True)
     command = [millrace, "local", *map(str, ["--data", data, "--ready-file", ready, *arguments])]
+    # Listeners that no test asks for with `plugin_ports` could take the ports of another suite.
+    env = {"MILLRACE_NO_MQTT": "1", "MILLRACE_NO_STOMP": "1", **(os.environ if env is None else env)}
     with log.open("w") as output:
         return Local(subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=output, stderr=output, env=env, cwd=cwd), data, log, ready)
 

@@ -156,7 +156,7 @@ def test_the_dockerfile_and_the_release_use_the_workspaces_rust() -> None:
 
 def test_the_dockerfile_has_the_settings_of_the_archive(archive: Path) -> None:
     final = dict(stages()[-1])
-    assert final.keys() == {"FROM", "COPY", "LABEL", "ENV", "USER", "WORKDIR", "ENTRYPOINT", "CMD", "HEALTHCHECK"}
+    assert final.keys() == {"FROM", "COPY", "LABEL", "ENV", "USER", "WORKDIR", "EXPOSE", "ENTRYPOINT", "CMD", "HEALTHCHECK"}
     options, _, check = final["HEALTHCHECK"].partition(" CMD ")
     nanoseconds = {name: int(value.removesuffix("s")) * 10**9 for name, value in (option.split("=") for option in options.split())}
     assert configuration(archive)["config"] == {
@@ -164,6 +164,7 @@ def test_the_dockerfile_has_the_settings_of_the_archive(archive: Path) -> None:
         "Env": shlex.split(final["ENV"]),
         "User": final["USER"],
         "WorkingDir": final["WORKDIR"],
+        "ExposedPorts": {f"{port}/tcp": {} for port in final["EXPOSE"].split()},
         "Entrypoint": json.loads(final["ENTRYPOINT"]),
         "Cmd": json.loads(final["CMD"]),
         "Healthcheck": {"Test": ["CMD", *json.loads(check)], "Interval": nanoseconds["--interval"], "StartPeriod": nanoseconds["--start-period"]},

@@ -3,9 +3,11 @@
 kafka PROTOCOL BROKERS [--pause]   writes to a partition on every broker, and reads it all in a group
 refused                            expects a Kafka login to fail
 amqp password|certificate          publishes a large message and gets it back
+plugins password|certificate       logs in by MQTT and by STOMP
 """
 
 import os
+import socket
 import sys
 import time
 import uuid
@@ -84,6 +86,26 @@ def use_amqp(login: str) -> None:
         assert received == body
 
 
+def answer(port: int, request: bytes, length: int) -> bytes:
+    with socket.create_connection(("127.0.0.1", port + OFFSET), PATIENCE_SECONDS) as connection, connection.makefile("rb") as received:
+        connection.sendall(request)
+        return received.read(length)
+
+
+def use_plugins(login: str) -> None:
+    def text(value: str) -> bytes:
+        return len(value.encode()).to_bytes(2) + value.encode()
+
+    has_password = login == "password"
+    # MQTT 3.1.1 with a clean session and no keep-alive.
+    connect = text("MQTT") + bytes([4, 0xC2 if has_password else 0x02, 0, 0]) + text("forwarded")
+    connect += text(USERNAME) + text(PASSWORD) if has_password else b""
+    assert len(connect) < 128, "the length must fit one byte"
+    assert answer(1883, bytes([0x10, len(connect)]) + connect, 4) == bytes([0x20, 2, 0, 0])
+    headers = f"login:{USERNAME}\npasscode:{PASSWORD}\n" if has_password else ""
+    assert answer(61613, f"CONNECT\naccept-version:1.2\nhost:/\n{headers}\n\0".encode(), 9) == b"CONNECTED"
+
+
 match sys.argv[1:]:
     case ["kafka", protocol, brokers, *flags]:
         use_kafka(protocol, int(brokers), "--pause" in flags)
@@ -91,5 +113,7 @@ match sys.argv[1:]:
         expect_refusal()
     case ["amqp", login]:
         use_amqp(login)
+    case ["plugins", login]:
+        use_plugins(login)
     case _:
         sys.exit(__doc__)

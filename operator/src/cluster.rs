@@ -43,6 +43,7 @@ mod network_policy;
 mod ownership;
 mod pass;
 mod peer_tls;
+pub mod plugins;
 mod pod_check;
 mod pod_template;
 mod pods;

@@ -24,6 +24,7 @@ pub mod children;
 pub mod data_dir;
 pub mod layout;
 pub mod manifest;
+pub mod plugins;
 pub mod private;
 pub mod reach;
 pub mod security;
@@ -59,6 +60,7 @@ pub struct Options {
     pub port_offset: u16,
     pub reach: Reach,
     pub serves_registry: bool,
+    pub plugins: plugins::Wanted,
     /// TLS, logins and ACLs, also if the BrokerCluster has no `spec.security`.
     pub tls: bool,
     /// Written once everything is served; removed at the stop.
@@ -66,7 +68,7 @@ pub struct Options {
     /// What one broker that had this machine for itself would let bodies of queues take
     /// (`millrace.queue.memory.bytes`); the brokers share it.
     pub queue_memory_bytes: usize,
-    /// The program that runs one broker: `PROGRAM broker --config FILE --exit-with-parent`.
+    /// The program that runs one broker: `PROGRAM broker --config FILE --exit-with-parent --optional-plugins`.
     pub program: PathBuf,
 }
 
@@ -138,9 +140,14 @@ pub async fn run(options: Options, manifests: Manifests, out: impl Write) -> Res
     manifests.check_link_secrets()?;
     let spec = manifests.cluster.as_ref().map(|c| &c.resource.spec);
     let dir = open_data_dir(&options, &manifests)?;
-    let layout = lay_out(&options, &dir, security)?;
+    let mut layout = lay_out(&options, &dir, security)?;
     manifests.fit(layout.brokers)?;
     check_ports(&layout)?;
+    let can_bind = |port| {
+        let bound = options.reach.bound;
+        is_free(port) && bound.is_none_or(|ip| TcpListener::bind((ip, port)).is_ok())
+    };
+    layout.plugins = plugins::choose(&layout, &options.plugins, options.port_offset, can_bind);
     dir.keep()?;
     prepare(&layout, &manifests, options.ready_file.as_deref())?;
     store::prepare(spec, &store_secrets, &layout.data)?;
@@ -388,6 +395,7 @@ fn lay_out(
         voters: layout::voters(brokers),
         data: dir.path.clone(),
         ports,
+        plugins: Vec::new(),
         reach: options.reach.clone(),
         queue_memory_bytes: options.queue_memory_bytes,
         security,
@@ -471,6 +479,7 @@ fn start(layout: &Layout, program: PathBuf) -> Children {
             .arg("--config")
             .arg(of.config_file(i))
             .arg("--exit-with-parent")
+            .arg("--optional-plugins")
             .stdin(std::process::Stdio::null())
             .stdout(out)
             .stderr(err)
@@ -513,7 +522,7 @@ fn write_ready_file(file: &Path, layout: &Layout) -> Result<(), Error> {
     if let Some(addresses) = layout.kafka_mtls_addresses() {
         text += &format!("kafka_mtls={addresses}\n");
     }
-    for listener in layout.plain_listeners() {
+    for listener in layout.plugin_listeners().chain(layout.plain_listeners()) {
         let (name, addresses) = (listener.name.to_lowercase(), layout.addresses_of(&listener));
         text += &format!("{name}={}\n", addresses.join(","));
     }

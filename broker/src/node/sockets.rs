@@ -21,8 +21,13 @@ impl Sockets {
     pub async fn bind(config: &Config) -> Result<Self, BindError> {
         let mut sockets = Self::default();
         for endpoint in &config.listeners {
-            let bound = net::bind(&endpoint.host, endpoint.port).await?;
-            sockets.0.push((endpoint.clone(), bound));
+            match net::bind(&endpoint.host, endpoint.port).await {
+                Ok(bound) => sockets.0.push((endpoint.clone(), bound)),
+                Err(error) if config.are_plugins_optional && endpoint.plugin().is_some() => {
+                    tracing::warn!(listener = endpoint.name, %error, "listener is left out");
+                }
+                Err(error) => return Err(error),
+            }
         }
         Ok(sockets)
     }
@@ -107,6 +112,21 @@ pub(super) fn registered(advertised: &[NamedEndpoint]) -> Vec<Endpoint> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[tokio::test]
+    async fn a_taken_port_for_mqtt_stops_the_start_unless_it_is_optional() {
+        let taken = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let text = format!(
+            "node.id=1\ncluster.id=c\nlog.dirs=/d\ncontroller.quorum.voters=1@a:4\n\
+            listeners=MQTT://{},PEER://127.0.0.1:0",
+            taken.local_addr().unwrap()
+        );
+        let mut config = Config::parse(&text, &[]).unwrap();
+        assert!(Sockets::bind(&config).await.is_err());
+        config.are_plugins_optional = true;
+        let sockets = Sockets::bind(&config).await.unwrap();
+        assert!(sockets.port("MQTT").is_none() && sockets.port("PEER").is_some());
+    }
 
     #[test]
     fn mqtt_and_stomp_are_not_registered_as_amqp() {

@@ -32,6 +32,10 @@ pub enum Protocol {
     Amqp,
     Management,
     Registry,
+    Mqtt,
+    WebMqtt,
+    Stomp,
+    WebStomp,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

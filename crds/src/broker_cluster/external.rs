@@ -5,13 +5,13 @@ use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{CertificateSource, ServiceTemplate};
+use super::{CertificateSource, Protocol, ServiceTemplate};
 
 /// A listener with Services of its own.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, KubeSchema)]
 #[x_kube(
-    validation = Rule::new("has(self.kafka) || has(self.amqp)")
-        .message("an external listener needs kafka or amqp"),
+    validation = Rule::new("has(self.kafka) || has(self.amqp) || has(self.mqtt) || has(self.webMqtt) || has(self.stomp) || has(self.webStomp)")
+        .message("an external listener needs kafka or amqp, or one of mqtt, webMqtt, stomp and webStomp"),
     validation = Rule::new("self.routing != 'Sni' || (has(self.brokerHost) && self.brokerHost.contains('{id'))")
         .message("routing Sni needs a brokerHost with {id}, such as broker-{id}.example.com"),
     validation = Rule::new("self.routing != 'Sni' || self.access != 'InsecurePlaintext'")
@@ -41,6 +41,18 @@ pub struct ExternalListener {
     /// Ports for AMQP clients. Absent: AMQP is not served.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub amqp: Option<ExternalPorts>,
+    /// Ports for MQTT. Absent: not served.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub mqtt: Option<ExternalPorts>,
+    /// Ports for MQTT over WebSockets. Absent: not served.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub web_mqtt: Option<ExternalPorts>,
+    /// Ports for STOMP. Absent: not served.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stomp: Option<ExternalPorts>,
+    /// Ports for STOMP over WebSockets. Absent: not served.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub web_stomp: Option<ExternalPorts>,
     /// DNS name or IP address that clients start from. Absent: the address of the bootstrap Service.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 253), pattern(r"^[a-z0-9:]([-a-z0-9.:]*[a-z0-9])?$"))]
@@ -82,6 +94,22 @@ pub struct ExternalListener {
     /// As in a Service. With Local the brokers see the clients' own addresses.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub external_traffic_policy: Option<TrafficPolicy>,
+}
+
+impl ExternalListener {
+    /// The protocols that it serves, with their ports.
+    pub fn served(&self) -> impl Iterator<Item = (Protocol, ExternalPorts)> + use<> {
+        let all = [
+            (Protocol::Kafka, self.kafka),
+            (Protocol::Amqp, self.amqp),
+            (Protocol::Mqtt, self.mqtt),
+            (Protocol::WebMqtt, self.web_mqtt),
+            (Protocol::Stomp, self.stomp),
+            (Protocol::WebStomp, self.web_stomp),
+        ];
+        all.into_iter()
+            .filter_map(|(protocol, ports)| Some((protocol, ports?)))
+    }
 }
 
 /// The ports of one protocol on an external listener.

@@ -242,6 +242,22 @@ pub struct TlsPorts {
     #[serde(default = "port::<8443>")]
     #[schemars(range(min = 1024, max = 65535))]
     pub registry: i32,
+    /// MQTT, if listeners.mqtt is set. Absent: 8883.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1024, max = 65535))]
+    pub mqtt: Option<i32>,
+    /// MQTT over WebSockets, if listeners.webMqtt is set. Absent: 15676.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1024, max = 65535))]
+    pub web_mqtt: Option<i32>,
+    /// STOMP, if listeners.stomp is set. Absent: 61614.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1024, max = 65535))]
+    pub stomp: Option<i32>,
+    /// STOMP over WebSockets, if listeners.webStomp is set. Absent: 15673.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1024, max = 65535))]
+    pub web_stomp: Option<i32>,
 }
 
 impl Default for TlsPorts {
@@ -252,6 +268,10 @@ impl Default for TlsPorts {
             amqp: 5671,
             management: 15671,
             registry: 8443,
+            mqtt: None,
+            web_mqtt: None,
+            stomp: None,
+            web_stomp: None,
         }
     }
 }
@@ -291,7 +311,7 @@ impl Default for CertificateAuthority {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct NetworkPolicy {
-    /// Peers that may use Kafka, AMQP, the management API and the registry, as in a NetworkPolicy. Absent or
+    /// Peers that may use the listeners for clients, as in a NetworkPolicy. Absent or
     /// empty: the pods of this namespace and of allowedNamespaces.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 32))]

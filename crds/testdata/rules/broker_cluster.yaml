@@ -32,6 +32,11 @@ cases:
   - { name: management on the port of AMQP, create: { listeners: { management: { port: 5672 } } }, refused: is taken }
   - { name: registry, update: { listeners: { registry: { port: 8081 } } } }
   - { name: registry on the port of management, create: { listeners: { management: { port: 8081 }, registry: { port: 8081 } } }, refused: listeners.registry is taken }
+  - { name: MQTT and STOMP, update: { listeners: { mqtt: { port: 1883 }, webMqtt: { port: 15675 }, stomp: { port: 61613 }, webStomp: { port: 15674 } } } }
+  - { name: MQTT on the port of AMQP, create: { listeners: { mqtt: { port: 5672 } } }, refused: listeners.mqtt is taken }
+  - { name: STOMP on the port of the registry, create: { listeners: { registry: { port: 8081 }, stomp: { port: 8081 } } }, refused: listeners.stomp is taken }
+  - { name: two WebSockets on one port, create: { listeners: { webMqtt: { port: 8000 }, webStomp: { port: 8000 } } }, refused: listeners.webStomp is taken }
+  - { name: external MQTT alone, create: { security: { ports: { mqtt: 8884 } }, listeners: { external: [{ name: out, type: LoadBalancer, mqtt: { port: 9883, servicePort: 8883 } }] } } }
   - { name: privileged port, create: { listeners: { kafka: { port: 80 } } }, refused: at least 1024 }
   - { name: rack, create: { rack: { key: rack.example.com/row } } }
   - { name: paused, update: { update: { strategy: Paused } } }

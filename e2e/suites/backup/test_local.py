@@ -61,6 +61,7 @@ class Manifests(Case):
         # A killed process leaves this file.
         ready.unlink(missing_ok=True)
         words = ["local", "-f", self.write(documents), "--data", name, "--ready-file", ready, "--port-offset", free_offset(), "--no-registry"]
+        words += ["--no-mqtt", "--no-stomp"]
         with log.open("w") as output:
             process = subprocess.Popen([os.environ["MILLRACE"], *map(str, words)], cwd=self.home, env=environment(), stdout=output, stderr=output)
         local = Local(process, data, log, ready)

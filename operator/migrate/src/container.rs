@@ -11,6 +11,7 @@ mod quorum;
 mod rabbitmq;
 mod rabbitmq_listeners;
 mod rabbitmq_oauth;
+mod rabbitmq_plugins;
 #[cfg(test)]
 mod tests;
 
@@ -111,7 +112,7 @@ pub fn configure(
     let hides_amqp = kafka.is_protected && !rabbitmq.is_configured;
     let hides_kafka = rabbitmq.is_protected && !kafka.has_listeners;
     listeners.add_kafka(hides_kafka);
-    rabbitmq_listeners::add(&mut reading, &rabbitmq.keys, &mut listeners, hides_amqp);
+    rabbitmq_listeners::add(&mut reading, &rabbitmq, &mut listeners, hides_amqp);
     quorum::complete(&mut reading, &mut listeners, kafka.is_protected);
     listeners.add_http(kafka.is_protected || hides_kafka);
     listeners.write(&mut reading.container.settings);

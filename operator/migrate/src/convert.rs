@@ -27,6 +27,7 @@ mod pod;
 mod rabbitmq_cluster;
 mod rabbitmq_keys;
 mod rabbitmq_logins;
+mod rabbitmq_plugins;
 mod remainder;
 mod resource;
 mod routing;
@@ -127,7 +128,7 @@ fn collect(documents: Vec<Document>, options: &Options) -> Result<Collected<'_>,
         .collect();
     // Users need their Secrets, permissions their users, queues the default type of their virtual host, and a Kafka its pools.
     resources.sort_by_key(|resource| match resource.kind() {
-        (_, "Secret" | "KafkaNodePool") => 0,
+        (_, "Secret" | "KafkaNodePool" | rabbitmq_cluster::PLUGINS_KIND) => 0,
         (_, "User" | "Vhost" | "Kafka" | "RabbitmqCluster" | rabbitmq_cluster::FILE_KIND) => 1,
         _ => 2,
     });
@@ -136,6 +137,14 @@ fn collect(documents: Vec<Document>, options: &Options) -> Result<Collected<'_>,
         if let Err(problem) = take(&mut all, resource) {
             all.problems.push(problem);
         }
+    }
+    let first_of = |kind| resources.iter().find(|one| one.kind() == (RABBITMQ, kind));
+    // A list of plugins without a rabbitmq.conf stands for a node with the default settings.
+    if first_of(rabbitmq_cluster::FILE_KIND).is_none()
+        && let Some(list) = first_of(rabbitmq_cluster::PLUGINS_KIND)
+        && let Err(problem) = rabbitmq_cluster::file(&mut all, list)
+    {
+        all.problems.push(problem);
     }
     for pool in std::mem::take(&mut all.pools) {
         let reason =
@@ -158,6 +167,7 @@ fn take(all: &mut Collected<'_>, resource: &Resource) -> Result<(), Problem> {
         (STRIMZI, "KafkaUser") => kafka_user::user,
         (RABBITMQ, "RabbitmqCluster") => rabbitmq_cluster::cluster,
         (RABBITMQ, rabbitmq_cluster::FILE_KIND) => rabbitmq_cluster::file,
+        (RABBITMQ, rabbitmq_cluster::PLUGINS_KIND) => rabbitmq_plugins::file,
         (RABBITMQ, "Queue") => topology::queue,
         (RABBITMQ, "Exchange") => topology::exchange,
         (RABBITMQ, "Binding") => topology::binding,

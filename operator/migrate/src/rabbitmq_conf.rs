@@ -6,7 +6,9 @@ use serde_json::{Value, json};
 
 use super::protection;
 
+pub(crate) mod enabled;
 pub(crate) mod oauth;
+pub(crate) mod plugins;
 
 /// A lower limit would leave no room for the next file of the write-ahead log.
 const DISK_FREE_BYTES_MIN: u64 = 128 << 20;
@@ -207,12 +209,7 @@ fn meaning_alone(key: &str, value: &str) -> Meaning {
         (_, "true") if has("management.restrictions.") => {
             Refused("the management API has no such restriction; withhold the tags that allow it")
         }
-        _ if ["mqtt.", "stomp.", "stream.", "web_mqtt.", "web_stomp."]
-            .into_iter()
-            .any(has) =>
-        {
-            Ignored("this protocol is not served")
-        }
+        _ if has("stream.") => Ignored("this protocol is not served"),
         _ if ["log.", "prometheus."].into_iter().any(has) => Ignored("it has no counterpart"),
         _ if DEPLOYMENT_KEYS
             .into_iter()
@@ -375,7 +372,7 @@ mod tests {
                 true,
             ),
             ("ssl_handshake_timeout", "5000", false),
-            ("mqtt.allow_anonymous", "true", false),
+            ("stream.listeners.ssl.1", "5551", false),
         ] {
             assert_eq!(
                 matches!(meaning(&Keys::new(), key, value), Meaning::Refused(_)),

@@ -69,7 +69,14 @@ pub async fn run(
     let (cluster, namespace) = (&remote.options.cluster, &remote.namespace);
     let mut text = format!("forwarding {namespace}/{cluster}; stop with Ctrl-C\n");
     for &service in view.listeners.keys() {
-        let listener = ports::open_service(service, remote.options.port_offset)?;
+        let listener = match ports::open_service(service, remote.options.port_offset) {
+            // Most offsets move STOMP's port past 65535.
+            Err(error) if matches!(service, Service::Plugin(_)) => {
+                text += &format!("{service:<12}not forwarded: {error}\n");
+                continue;
+            }
+            opened => opened?,
+        };
         let hint = hint(service, &view, &remote.options);
         let line = format!("{service:<12}{:<17}{hint}", listener.local_addr()?);
         text.extend([line.trim_end(), "\n"]);
@@ -134,6 +141,8 @@ fn hint(service: Service, view: &View, options: &Options) -> String {
         ),
         (Service::Kafka, ..) => "security.protocol=PLAINTEXT".to_owned(),
         (Service::Amqp, ..) => "amqp://, not amqps://".to_owned(),
+        (Service::Plugin(plugin), ..) if plugin.is_websocket() => "ws://, not wss://".to_owned(),
+        (Service::Plugin(_), ..) => "without TLS".to_owned(),
         (Service::Management | Service::Registry | Service::Admin, ..) => {
             "http://, not https://".to_owned()
         }

@@ -1,8 +1,13 @@
 //! How clients reach a cluster, and the Secrets that hold its CA. Pure.
 
+use std::collections::BTreeMap;
+
+use api::listener::Plugin;
 use crds::broker_cluster::{ADMIN_PORT, BrokerCluster, BrokerClusterSpec, ListenerStatus};
 use crds::condition::{PAUSED, READY};
 use kube::ResourceExt;
+
+use super::plugins;
 
 /// Key of [`ca_bundle_secret`] with the CAs that clients trust. It is absent if only public CAs sign the
 /// listeners' certificates.
@@ -33,6 +38,8 @@ pub(crate) struct ClientAccess {
     pub(crate) management_uri: Option<String>,
     /// Absent if the schema registry is not served.
     pub(crate) registry_uri: Option<String>,
+    /// Of the listeners for MQTT and STOMP, by their keys in a user's Secret.
+    pub(crate) plugin_uris: BTreeMap<String, String>,
     /// The external listeners whose address is known.
     pub(crate) external: Vec<ListenerStatus>,
     /// In the cluster's namespace. Absent if the cluster takes no client certificates.
@@ -55,7 +62,12 @@ pub(crate) fn of(cluster: &BrokerCluster) -> ClientAccess {
         .listeners
         .registry
         .map(|plain| security.map_or(plain.port, |s| s.ports.registry));
+    let plugin_uris = Plugin::ALL.into_iter().filter_map(|plugin| {
+        let address = format!("{host}:{}", plugins::port(spec, plugin)?);
+        Some(plugins::uri_entry(plugin, security.is_some(), &address))
+    });
     ClientAccess {
+        plugin_uris: plugin_uris.collect(),
         admin_uri: format!("{http}://{name}-brokers.{namespace}.svc:{ADMIN_PORT}"),
         management_uri: management.map(|port| format!("{http}://{host}:{port}")),
         registry_uri: registry.map(|port| format!("{http}://{host}:{port}")),

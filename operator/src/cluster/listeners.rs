@@ -1,7 +1,9 @@
 //! The listeners for clients that a spec asks for. Pure.
 
+use api::listener::Plugin;
 use crds::broker_cluster::{ADMIN_PORT, Access, BrokerClusterSpec, PEER_PORT, Protocol};
 
+use super::plugins;
 use crate::directory::KAFKA_TLS_PORT;
 use crate::plan::Refusal;
 
@@ -61,6 +63,16 @@ pub(super) fn of(spec: &BrokerClusterSpec) -> Vec<Listener> {
             open,
             plain.registry.map(|l| l.port),
         );
+        for plugin in Plugin::ALL {
+            let (protocol, port) = (plugins::protocol(plugin), plugins::plain_port(spec, plugin));
+            add(
+                plugin.listener(false),
+                plugins::name(plugin),
+                protocol,
+                open,
+                port,
+            );
+        }
     }
     if let Some(security) = security {
         let ports = security.ports;
@@ -73,17 +85,22 @@ pub(super) fn of(spec: &BrokerClusterSpec) -> Vec<Listener> {
         add("MANAGEMENT_TLS", "management-tls", Management, Sasl, http);
         let registry = plain.registry.map(|_| ports.registry);
         add("REGISTRY_TLS", "registry-tls", Registry, Sasl, registry);
+        for plugin in Plugin::ALL {
+            let port_name = format!("{}-tls", plugins::name(plugin));
+            let (protocol, port) = (plugins::protocol(plugin), plugins::port(spec, plugin));
+            add(plugin.listener(true), &port_name, protocol, Sasl, port);
+        }
     }
     for external in &plain.external {
-        for (protocol, ports) in [(Kafka, external.kafka), (Amqp, external.amqp)] {
-            all.extend(ports.map(|ports| Listener {
+        for (protocol, ports) in external.served() {
+            all.push(Listener {
                 name: external_name(&external.name, protocol),
                 port_name: external_port_name(&external.name, protocol),
                 port: ports.port,
                 protocol,
                 access: external.access,
                 external: Some(external.name.clone()),
-            }));
+            });
         }
     }
     all
@@ -91,17 +108,24 @@ pub(super) fn of(spec: &BrokerClusterSpec) -> Vec<Listener> {
 
 /// The name that brokers know an external listener by.
 pub(super) fn external_name(name: &str, protocol: Protocol) -> String {
-    let suffix = if protocol == Protocol::Amqp {
-        "_AMQP"
-    } else {
-        ""
+    let suffix = match plugins::of(protocol) {
+        Some(plugin) => format!("_{}", plugin.kind()),
+        None if protocol == Protocol::Amqp => "_AMQP".to_owned(),
+        None => String::new(),
     };
     format!("EXTERNAL_{}{suffix}", name.to_uppercase())
 }
 
 /// A port's name has at most 15 characters.
 pub(super) fn external_port_name(name: &str, protocol: Protocol) -> String {
-    let prefix = if protocol == Protocol::Amqp { 'a' } else { 'k' };
+    let prefix = match protocol {
+        Protocol::Amqp => "a",
+        Protocol::Mqtt => "m",
+        Protocol::WebMqtt => "wm",
+        Protocol::Stomp => "s",
+        Protocol::WebStomp => "ws",
+        Protocol::Kafka | Protocol::Management | Protocol::Registry => "k",
+    };
     format!("{prefix}-{name}")
 }
 

@@ -9,6 +9,7 @@ use crds::broker_cluster::{
 use super::certificates::file;
 use super::listeners::{self, Listener};
 use super::live_config::Properties;
+use super::plugins::{self, MQTT_CERTIFICATE_LOGIN, STOMP_CERTIFICATE_LOGIN};
 use crate::plan::Refusal;
 
 #[cfg(test)]
@@ -23,13 +24,19 @@ const MAPPING_RULES: &str = "ssl.principal.mapping.rules";
 const EXEMPT: &str = "millrace.authorizer.exempt.listeners";
 const KINDS: &str = "millrace.listener.kinds";
 const SNI: &str = "millrace.sni.listeners";
+const ANONYMOUS_USER: &str = "millrace.amqp.anonymous.login.user";
 const TOKEN_FILE: &str = "millrace.delegation.token.secret.file";
 
 /// PEER and ADMIN have their own TLS settings, so that a setting for clients cannot cut the brokers off.
 pub(crate) const INTERNAL_SUITES: &str = "TLS_AES_128_GCM_SHA256,TLS_AES_256_GCM_SHA384";
 
 /// The operator's value for these is a default, which `spec.config` replaces.
-pub(crate) const DEFAULTS: [&str; 2] = [AUDIT_LOG, MAPPING_RULES];
+pub(crate) const DEFAULTS: [&str; 4] = [
+    AUDIT_LOG,
+    MAPPING_RULES,
+    MQTT_CERTIFICATE_LOGIN,
+    STOMP_CERTIFICATE_LOGIN,
+];
 /// Only the operator sets these, also when it leaves them out.
 const RESERVED: [&str; 8] = [
     ADMIN_PLAINTEXT,
@@ -131,7 +138,13 @@ pub(super) fn check(spec: &BrokerClusterSpec) -> Result<(), Refusal> {
             key.as_str(),
             "millrace.amqp.guest.loopback" | "millrace.amqp.guest.remote"
         ) && value.trim().eq_ignore_ascii_case("true");
+        let lacks_user = matches!(
+            key.as_str(),
+            "millrace.mqtt.anonymous" | "millrace.stomp.anonymous"
+        ) && value.trim().eq_ignore_ascii_case("true")
+            && !spec.config.contains_key(ANONYMOUS_USER);
         let message = match (own.get(key), asked) {
+            _ if lacks_user => format!("{key} needs a user for such clients: set {ANONYMOUS_USER}"),
             _ if admits_guest && spec.security.is_some() => {
                 format!("{key} lets guest log in past spec.security: remove it")
             }
@@ -225,7 +238,8 @@ fn kind(listener: &Listener) -> Option<String> {
         }
         Protocol::Registry if name != "REGISTRY" => Some(format!("{name}:REGISTRY")),
         Protocol::Management if name != "MANAGEMENT" => Some(format!("{name}:MANAGEMENT")),
-        _ => None,
+        // In the protocol map, the name MQTT alone is that of a Kafka listener.
+        other => plugins::of(other).map(|plugin| format!("{name}:{}", plugin.kind())),
     }
 }
 
@@ -270,6 +284,9 @@ impl Keys {
                 self.truststore(&listener.name, file::CLIENTS_CA, "required");
             } else if takes_certificates && listener.protocol != Protocol::Kafka {
                 self.truststore(&listener.name, file::CLIENTS_CA, "requested");
+            }
+            if let Some(plugin) = plugins::of(listener.protocol).filter(|_| takes_certificates) {
+                self.set(plugins::certificate_login(plugin), "true");
             }
         }
         if takes_certificates {

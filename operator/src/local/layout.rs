@@ -2,8 +2,10 @@
 
 use std::path::{Path, PathBuf};
 
+use api::listener::Plugin;
 use crds::broker_cluster::BrokerClusterSpec;
 
+use super::plugins::Chosen;
 use super::reach::Reach;
 use super::security::{Plain, Settings};
 use crate::cluster::proxy;
@@ -35,6 +37,8 @@ pub struct Layout {
     pub data: PathBuf,
     /// The usual ports. See [`Self::main_ports`].
     pub ports: Ports,
+    /// The listeners for MQTT and STOMP.
+    pub plugins: Chosen,
     pub reach: Reach,
     /// Of the whole machine, for bodies of queues; each broker gets its part.
     pub queue_memory_bytes: usize,
@@ -73,7 +77,7 @@ pub(super) struct Listener {
 }
 
 impl Listener {
-    fn new((name, purpose): (&'static str, &'static str), port: u16) -> Self {
+    pub(super) fn new((name, purpose): (&'static str, &'static str), port: u16) -> Self {
         Self {
             name,
             purpose,
@@ -264,6 +268,7 @@ impl Layout {
         (LISTENERS.into_iter().zip(ports.of(0).map(Some)))
             .chain(optional)
             .filter_map(|(names, port)| Some(Listener::new(names, port?)))
+            .chain(self.plugin_listeners())
             .chain(self.plain_listeners())
             .collect()
     }
@@ -283,6 +288,7 @@ impl Layout {
         };
         (all.into_iter())
             .filter_map(|(names, port)| Some(Listener::new(names, port?)))
+            .chain(self.plain_plugin_listeners())
             .collect()
     }
 
@@ -309,7 +315,11 @@ impl Layout {
             "KAFKA" | "AMQP" | "MANAGEMENT" | "REGISTRY" if self.plain() == Plain::Kept => {
                 format!("{name}_PLAIN")
             }
-            other => other.trim_end_matches("_TLS").to_owned(),
+            other => match Plugin::of_listener(other) {
+                Some((_, false)) if self.plain() == Plain::Kept => format!("{name}_PLAIN"),
+                Some((plugin, _)) => plugin.kind().to_owned(),
+                None => other.trim_end_matches("_TLS").to_owned(),
+            },
         };
         let mut names = Vec::from_iter(given.iter().map(here));
         names.retain(|name| listeners.iter().any(|own| own.name == name.as_str()));

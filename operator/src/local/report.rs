@@ -7,8 +7,10 @@ use api::escape;
 use crds::broker_cluster::BrokerClusterSpec;
 
 use super::layout::{Layout, has_guest};
+use super::plugins::purpose;
 use super::security::{ADMINISTRATOR, CA, Plain, Settings};
 use crate::cluster::client_access::has_console;
+use crate::cluster::plugins::uri_entry;
 
 #[cfg(test)]
 mod tests;
@@ -74,6 +76,14 @@ impl<W: Write> Report<W> {
         if layout.plain() == Plain::Amqp && layout.reach.is_exposed() {
             self.say("warning: AMQP takes passwords without TLS, and other machines can reach it; remove the listener with InsecurePlaintext");
         }
+        if layout.plain() != Plain::Kept && layout.reach.is_exposed() {
+            for listener in layout.plain_plugin_listeners() {
+                self.say(format_args!(
+                    "warning: {} takes passwords without TLS, and other machines can reach it; remove the listener with InsecurePlaintext",
+                    listener.purpose
+                ));
+            }
+        }
         if layout.admits_remote_guest(spec) {
             self.say("warning: the user guest has the default password, and can log in from other machines; add --tls");
         }
@@ -97,6 +107,7 @@ impl<W: Write> Report<W> {
             )),
             urls => self.print(format_args!("\nSchema registry: {urls}\n")),
         }
+        self.plugins(layout);
         if spec.is_none_or(has_console) {
             self.console(layout, spec);
         }
@@ -113,6 +124,21 @@ impl<W: Write> Report<W> {
                 .unwrap_or_default(),
             layout.data.display(),
         ));
+    }
+
+    fn plugins(&mut self, layout: &Layout) {
+        for (plugin, port) in &layout.plugins {
+            let (label, name) = (format!("{}:", purpose(*plugin)), plugin.kind());
+            let uri = |address: &String| uri_entry(*plugin, layout.security.is_some(), address).1;
+            let value = match port {
+                Ok(_) => Vec::from_iter(layout.addresses(name).iter().map(uri)).join(","),
+                Err(reason) => format!(
+                    "not served, because {reason}; choose another with --port {}=PORT",
+                    name.to_lowercase()
+                ),
+            };
+            self.say(format_args!("{label:<16} {value}"));
+        }
     }
 
     fn console(&mut self, layout: &Layout, spec: Option<&BrokerClusterSpec>) {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use api::listener::Plugin;
 use api::secret::Secret;
 use crds::argument::Argument;
 use crds::broker_cluster::{
@@ -9,6 +10,7 @@ use crds::broker_cluster::{
 };
 
 use super::layout::{BROKERS_MAX, Layout};
+use crate::cluster::plugins;
 use crate::cluster::security_config::{
     COMMON_NAME, DEFAULTS, INTERNAL_SUITES, logins_and_acls, token_claims,
 };
@@ -50,6 +52,14 @@ impl Plain {
         }
     }
 
+    /// What the external listeners with `InsecurePlaintext` serve of MQTT and STOMP.
+    pub(super) fn plugins_of(spec: &BrokerClusterSpec) -> Vec<Plugin> {
+        let external = spec.listeners.external.iter();
+        let plain = external.filter(|l| l.access == Access::InsecurePlaintext);
+        let served = plain.flat_map(ExternalListener::served);
+        Vec::from_iter(served.filter_map(|(protocol, _)| plugins::of(protocol)))
+    }
+
     /// From the usual port of a protocol to its second one.
     pub(super) fn distance(self) -> u16 {
         match self {
@@ -63,6 +73,8 @@ impl Plain {
 pub struct Settings {
     pub(super) spec: Security,
     pub(super) plain: Plain,
+    /// See [`Plain::plugins_of`].
+    pub(super) plain_plugins: Vec<Plugin>,
     /// PEM text of the Secret that `clientCertificates.caSecretName` names.
     pub(super) client_ca: Option<String>,
     /// PEM text of the Secret that `oauth.caSecretName` names.
@@ -93,6 +105,7 @@ impl Settings {
         Self {
             spec: spec.cloned().unwrap_or_else(all),
             plain: Plain::Closed,
+            plain_plugins: Vec::new(),
             client_ca: None,
             jwks_ca: None,
             client_secret: None,
@@ -158,11 +171,21 @@ impl Settings {
             set("ssl.principal.mapping.rules", COMMON_NAME);
         }
         let plain = Vec::from_iter(layout.plain_listeners().iter().map(|l| l.name));
-        if !plain.is_empty() {
-            let kind = |name: &&str| format!("{name}:{}", name.trim_end_matches("_PLAIN"));
-            let kinds = Vec::from_iter(plain.iter().map(kind));
+        let kind = |name: &&str| format!("{name}:{}", name.trim_end_matches("_PLAIN"));
+        let mut kinds = Vec::from_iter(plain.iter().map(kind));
+        protocols.extend(plain.iter().map(|name| format!(",{name}:PLAINTEXT")));
+        for (plugin, _) in layout.plugin_ports() {
+            let name = plugin.kind();
+            kinds.push(kind(&name));
+            protocols += &format!(",{name}:SSL");
+            if self.takes_certificates() {
+                let key = format!("listener.name.{}.ssl.client.auth", name.to_lowercase());
+                set(&key, "requested");
+                set(plugins::certificate_login(plugin), "true");
+            }
+        }
+        if !kinds.is_empty() {
             set("millrace.listener.kinds", &kinds.join(","));
-            protocols.extend(plain.iter().map(|name| format!(",{name}:PLAINTEXT")));
         }
         if is_kept {
             set("millrace.authorizer.exempt.listeners", &plain.join(","));

@@ -48,6 +48,9 @@ pub(crate) struct Endpoints {
     pub(crate) management_uri: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) registry_uri: Option<String>,
+    /// Of the listeners for MQTT and STOMP, by key.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) plugin_uris: BTreeMap<String, String>,
     /// Name, protocol and address of each external listener.
     #[serde(skip)]
     pub(crate) external: Vec<(String, Protocol, String)>,
@@ -90,10 +93,17 @@ pub(crate) fn of(user: &User, credentials: &Credentials, endpoints: &Endpoints) 
             put(key, value);
         }
     }
+    for (key, uri) in &endpoints.plugin_uris {
+        put(key, uri);
+    }
     for (listener, protocol, address) in &endpoints.external {
         let key = match protocol {
             Protocol::Kafka => "bootstrap-servers",
             Protocol::Amqp => "amqp-address",
+            Protocol::Mqtt => "mqtt-address",
+            Protocol::WebMqtt => "web-mqtt-address",
+            Protocol::Stomp => "stomp-address",
+            Protocol::WebStomp => "web-stomp-address",
             Protocol::Management | Protocol::Registry => continue,
         };
         put(&format!("{key}.{listener}"), address);

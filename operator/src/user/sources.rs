@@ -130,6 +130,7 @@ impl Sources<'_> {
             admin_uri: access.admin_uri,
             management_uri: access.management_uri,
             registry_uri: access.registry_uri,
+            plugin_uris: access.plugin_uris,
             ..Endpoints::default()
         };
         let kept =

@@ -485,6 +485,30 @@ spec:
                             type: string
                           maxItems: 64
                           type: array
+                        mqtt:
+                          description: "Ports for MQTT. Absent: not served."
+                          properties:
+                            nodePort:
+                              description: "Node port of the bootstrap Service. Absent: Kubernetes chooses."
+                              format: int32
+                              maximum: 65535
+                              minimum: 1
+                              type: integer
+                            port:
+                              description: Port in the brokers' pods. No other listener may have it.
+                              format: int32
+                              maximum: 65535
+                              minimum: 1024
+                              type: integer
+                            servicePort:
+                              description: "Port of the Services. Absent: as port."
+                              format: int32
+                              maximum: 65535
+                              minimum: 1
+                              type: integer
+                          required:
+                          - port
+                          type: object
                         name:
                           description: "Part of the names of its Services: CLUSTER-NAME-bootstrap, and CLUSTER-NAME-ID for each broker."
                           maxLength: 12
@@ -524,6 +548,30 @@ spec:
                                   'app.kubernetes.io/component', 'app.kubernetes.io/instance',
                                   'app.kubernetes.io/part-of', 'app.kubernetes.io/managed-by']))
                           type: object
+                        stomp:
+                          description: "Ports for STOMP. Absent: not served."
+                          properties:
+                            nodePort:
+                              description: "Node port of the bootstrap Service. Absent: Kubernetes chooses."
+                              format: int32
+                              maximum: 65535
+                              minimum: 1
+                              type: integer
+                            port:
+                              description: Port in the brokers' pods. No other listener may have it.
+                              format: int32
+                              maximum: 65535
+                              minimum: 1024
+                              type: integer
+                            servicePort:
+                              description: "Port of the Services. Absent: as port."
+                              format: int32
+                              maximum: 65535
+                              minimum: 1
+                              type: integer
+                          required:
+                          - port
+                          type: object
                         type:
                           description: Type of its Services.
                           enum:
@@ -531,13 +579,65 @@ spec:
                           - NodePort
                           - ClusterIP
                           type: string
+                        webMqtt:
+                          description: "Ports for MQTT over WebSockets. Absent: not served."
+                          properties:
+                            nodePort:
+                              description: "Node port of the bootstrap Service. Absent: Kubernetes chooses."
+                              format: int32
+                              maximum: 65535
+                              minimum: 1
+                              type: integer
+                            port:
+                              description: Port in the brokers' pods. No other listener may have it.
+                              format: int32
+                              maximum: 65535
+                              minimum: 1024
+                              type: integer
+                            servicePort:
+                              description: "Port of the Services. Absent: as port."
+                              format: int32
+                              maximum: 65535
+                              minimum: 1
+                              type: integer
+                          required:
+                          - port
+                          type: object
+                        webStomp:
+                          description: "Ports for STOMP over WebSockets. Absent: not served."
+                          properties:
+                            nodePort:
+                              description: "Node port of the bootstrap Service. Absent: Kubernetes chooses."
+                              format: int32
+                              maximum: 65535
+                              minimum: 1
+                              type: integer
+                            port:
+                              description: Port in the brokers' pods. No other listener may have it.
+                              format: int32
+                              maximum: 65535
+                              minimum: 1024
+                              type: integer
+                            servicePort:
+                              description: "Port of the Services. Absent: as port."
+                              format: int32
+                              maximum: 65535
+                              minimum: 1
+                              type: integer
+                          required:
+                          - port
+                          type: object
                       required:
                       - name
                       - type
                       type: object
                       x-kubernetes-validations:
-                      - message: an external listener needs kafka or amqp
-                        rule: has(self.kafka) || has(self.amqp)
+                      - message: >-
+                          an external listener needs kafka or amqp, or one of mqtt, webMqtt, stomp and
+                          webStomp
+                        rule: >-
+                          has(self.kafka) || has(self.amqp) || has(self.mqtt) || has(self.webMqtt) ||
+                          has(self.stomp) || has(self.webStomp)
                       - message: routing Sni needs a brokerHost with {id}, such as broker-{id}.example.com
                         rule: >-
                           self.routing != 'Sni' || (has(self.brokerHost) &&
@@ -574,8 +674,52 @@ spec:
                     required:
                     - port
                     type: object
+                  mqtt:
+                    description: "MQTT; 1883 is RabbitMQ's port. Absent: not served."
+                    properties:
+                      port:
+                        format: int32
+                        maximum: 65535
+                        minimum: 1024
+                        type: integer
+                    required:
+                    - port
+                    type: object
                   registry:
                     description: "The schema registry; 8081 is what its clients expect. Absent: not served."
+                    properties:
+                      port:
+                        format: int32
+                        maximum: 65535
+                        minimum: 1024
+                        type: integer
+                    required:
+                    - port
+                    type: object
+                  stomp:
+                    description: "STOMP; 61613 is RabbitMQ's port. Absent: not served."
+                    properties:
+                      port:
+                        format: int32
+                        maximum: 65535
+                        minimum: 1024
+                        type: integer
+                    required:
+                    - port
+                    type: object
+                  webMqtt:
+                    description: "MQTT over WebSockets, at the path /ws; 15675 is RabbitMQ's port. Absent: not served."
+                    properties:
+                      port:
+                        format: int32
+                        maximum: 65535
+                        minimum: 1024
+                        type: integer
+                    required:
+                    - port
+                    type: object
+                  webStomp:
+                    description: "STOMP over WebSockets, at the path /ws; 15674 is RabbitMQ's port. Absent: not served."
                     properties:
                       port:
                         format: int32
@@ -595,6 +739,14 @@ spec:
                   rule: "!has(self.management) || !(self.management.port in [9644, 7644, self.kafka.port, self.amqp.port])"
                 - message: the port of listeners.registry is taken
                   rule: "!has(self.registry) || !(self.registry.port in [9644, 7644, self.kafka.port, self.amqp.port] || has(self.management) && self.management.port == self.registry.port)"
+                - message: the port of listeners.mqtt is taken
+                  rule: "!has(self.mqtt) || (!(self.mqtt.port in [9644, 7644, self.kafka.port, self.amqp.port]) && (!has(self.management) || self.management.port != self.mqtt.port) && (!has(self.registry) || self.registry.port != self.mqtt.port))"
+                - message: the port of listeners.webMqtt is taken
+                  rule: "!has(self.webMqtt) || (!(self.webMqtt.port in [9644, 7644, self.kafka.port, self.amqp.port]) && (!has(self.management) || self.management.port != self.webMqtt.port) && (!has(self.registry) || self.registry.port != self.webMqtt.port) && (!has(self.mqtt) || self.mqtt.port != self.webMqtt.port))"
+                - message: the port of listeners.stomp is taken
+                  rule: "!has(self.stomp) || (!(self.stomp.port in [9644, 7644, self.kafka.port, self.amqp.port]) && (!has(self.management) || self.management.port != self.stomp.port) && (!has(self.registry) || self.registry.port != self.stomp.port) && (!has(self.mqtt) || self.mqtt.port != self.stomp.port) && (!has(self.webMqtt) || self.webMqtt.port != self.stomp.port))"
+                - message: the port of listeners.webStomp is taken
+                  rule: "!has(self.webStomp) || (!(self.webStomp.port in [9644, 7644, self.kafka.port, self.amqp.port]) && (!has(self.management) || self.management.port != self.webStomp.port) && (!has(self.registry) || self.registry.port != self.webStomp.port) && (!has(self.mqtt) || self.mqtt.port != self.webStomp.port) && (!has(self.webMqtt) || self.webMqtt.port != self.webStomp.port) && (!has(self.stomp) || self.stomp.port != self.webStomp.port))"
               networkPolicy:
                 description: "A NetworkPolicy for the brokers' pods. Absent: the operator makes none."
                 properties:
@@ -724,7 +876,7 @@ spec:
                     x-kubernetes-list-type: atomic
                   clients:
                     description: |-
-                      Peers that may use Kafka, AMQP, the management API and the registry, as in a NetworkPolicy. Absent or
+                      Peers that may use the listeners for clients, as in a NetworkPolicy. Absent or
                       empty: the pods of this namespace and of allowedNamespaces.
                     items:
                       description: >-
@@ -1365,9 +1517,33 @@ spec:
                         maximum: 65535
                         minimum: 1024
                         type: integer
+                      mqtt:
+                        description: "MQTT, if listeners.mqtt is set. Absent: 8883."
+                        format: int32
+                        maximum: 65535
+                        minimum: 1024
+                        type: integer
                       registry:
                         default: 8443
                         description: The schema registry, if listeners.registry is set.
+                        format: int32
+                        maximum: 65535
+                        minimum: 1024
+                        type: integer
+                      stomp:
+                        description: "STOMP, if listeners.stomp is set. Absent: 61614."
+                        format: int32
+                        maximum: 65535
+                        minimum: 1024
+                        type: integer
+                      webMqtt:
+                        description: "MQTT over WebSockets, if listeners.webMqtt is set. Absent: 15676."
+                        format: int32
+                        maximum: 65535
+                        minimum: 1024
+                        type: integer
+                      webStomp:
+                        description: "STOMP over WebSockets, if listeners.webStomp is set. Absent: 15673."
                         format: int32
                         maximum: 65535
                         minimum: 1024
@@ -3867,6 +4043,10 @@ spec:
                       - Amqp
                       - Management
                       - Registry
+                      - Mqtt
+                      - WebMqtt
+                      - Stomp
+                      - WebStomp
                       type: string
                   required:
                   - access
@@ -4737,6 +4917,26 @@ spec:
                             type: string
                           maxItems: 64
                           type: array
+                        mqtt:
+                          properties:
+                            nodePort:
+                              format: int32
+                              maximum: 65535
+                              minimum: 1
+                              type: integer
+                            port:
+                              format: int32
+                              maximum: 65535
+                              minimum: 1024
+                              type: integer
+                            servicePort:
+                              format: int32
+                              maximum: 65535
+                              minimum: 1
+                              type: integer
+                          required:
+                          - port
+                          type: object
                         name:
                           maxLength: 12
                           pattern: ^[a-z][a-z0-9]*$
@@ -4769,19 +4969,83 @@ spec:
                                   'app.kubernetes.io/component', 'app.kubernetes.io/instance',
                                   'app.kubernetes.io/part-of', 'app.kubernetes.io/managed-by']))
                           type: object
+                        stomp:
+                          properties:
+                            nodePort:
+                              format: int32
+                              maximum: 65535
+                              minimum: 1
+                              type: integer
+                            port:
+                              format: int32
+                              maximum: 65535
+                              minimum: 1024
+                              type: integer
+                            servicePort:
+                              format: int32
+                              maximum: 65535
+                              minimum: 1
+                              type: integer
+                          required:
+                          - port
+                          type: object
                         type:
                           enum:
                           - LoadBalancer
                           - NodePort
                           - ClusterIP
                           type: string
+                        webMqtt:
+                          properties:
+                            nodePort:
+                              format: int32
+                              maximum: 65535
+                              minimum: 1
+                              type: integer
+                            port:
+                              format: int32
+                              maximum: 65535
+                              minimum: 1024
+                              type: integer
+                            servicePort:
+                              format: int32
+                              maximum: 65535
+                              minimum: 1
+                              type: integer
+                          required:
+                          - port
+                          type: object
+                        webStomp:
+                          properties:
+                            nodePort:
+                              format: int32
+                              maximum: 65535
+                              minimum: 1
+                              type: integer
+                            port:
+                              format: int32
+                              maximum: 65535
+                              minimum: 1024
+                              type: integer
+                            servicePort:
+                              format: int32
+                              maximum: 65535
+                              minimum: 1
+                              type: integer
+                          required:
+                          - port
+                          type: object
                       required:
                       - name
                       - type
                       type: object
                       x-kubernetes-validations:
-                      - message: an external listener needs kafka or amqp
-                        rule: has(self.kafka) || has(self.amqp)
+                      - message: >-
+                          an external listener needs kafka or amqp, or one of mqtt, webMqtt, stomp and
+                          webStomp
+                        rule: >-
+                          has(self.kafka) || has(self.amqp) || has(self.mqtt) || has(self.webMqtt) ||
+                          has(self.stomp) || has(self.webStomp)
                       - message: routing Sni needs a brokerHost with {id}, such as broker-{id}.example.com
                         rule: >-
                           self.routing != 'Sni' || (has(self.brokerHost) &&
@@ -4817,7 +5081,47 @@ spec:
                     required:
                     - port
                     type: object
+                  mqtt:
+                    properties:
+                      port:
+                        format: int32
+                        maximum: 65535
+                        minimum: 1024
+                        type: integer
+                    required:
+                    - port
+                    type: object
                   registry:
+                    properties:
+                      port:
+                        format: int32
+                        maximum: 65535
+                        minimum: 1024
+                        type: integer
+                    required:
+                    - port
+                    type: object
+                  stomp:
+                    properties:
+                      port:
+                        format: int32
+                        maximum: 65535
+                        minimum: 1024
+                        type: integer
+                    required:
+                    - port
+                    type: object
+                  webMqtt:
+                    properties:
+                      port:
+                        format: int32
+                        maximum: 65535
+                        minimum: 1024
+                        type: integer
+                    required:
+                    - port
+                    type: object
+                  webStomp:
                     properties:
                       port:
                         format: int32
@@ -4837,6 +5141,14 @@ spec:
                   rule: "!has(self.management) || !(self.management.port in [9644, 7644, self.kafka.port, self.amqp.port])"
                 - message: the port of listeners.registry is taken
                   rule: "!has(self.registry) || !(self.registry.port in [9644, 7644, self.kafka.port, self.amqp.port] || has(self.management) && self.management.port == self.registry.port)"
+                - message: the port of listeners.mqtt is taken
+                  rule: "!has(self.mqtt) || (!(self.mqtt.port in [9644, 7644, self.kafka.port, self.amqp.port]) && (!has(self.management) || self.management.port != self.mqtt.port) && (!has(self.registry) || self.registry.port != self.mqtt.port))"
+                - message: the port of listeners.webMqtt is taken
+                  rule: "!has(self.webMqtt) || (!(self.webMqtt.port in [9644, 7644, self.kafka.port, self.amqp.port]) && (!has(self.management) || self.management.port != self.webMqtt.port) && (!has(self.registry) || self.registry.port != self.webMqtt.port) && (!has(self.mqtt) || self.mqtt.port != self.webMqtt.port))"
+                - message: the port of listeners.stomp is taken
+                  rule: "!has(self.stomp) || (!(self.stomp.port in [9644, 7644, self.kafka.port, self.amqp.port]) && (!has(self.management) || self.management.port != self.stomp.port) && (!has(self.registry) || self.registry.port != self.stomp.port) && (!has(self.mqtt) || self.mqtt.port != self.stomp.port) && (!has(self.webMqtt) || self.webMqtt.port != self.stomp.port))"
+                - message: the port of listeners.webStomp is taken
+                  rule: "!has(self.webStomp) || (!(self.webStomp.port in [9644, 7644, self.kafka.port, self.amqp.port]) && (!has(self.management) || self.management.port != self.webStomp.port) && (!has(self.registry) || self.registry.port != self.webStomp.port) && (!has(self.mqtt) || self.mqtt.port != self.webStomp.port) && (!has(self.webMqtt) || self.webMqtt.port != self.webStomp.port) && (!has(self.stomp) || self.stomp.port != self.webStomp.port))"
               networkPolicy:
                 properties:
                   admin:
@@ -5363,8 +5675,28 @@ spec:
                         maximum: 65535
                         minimum: 1024
                         type: integer
+                      mqtt:
+                        format: int32
+                        maximum: 65535
+                        minimum: 1024
+                        type: integer
                       registry:
                         default: 8443
+                        format: int32
+                        maximum: 65535
+                        minimum: 1024
+                        type: integer
+                      stomp:
+                        format: int32
+                        maximum: 65535
+                        minimum: 1024
+                        type: integer
+                      webMqtt:
+                        format: int32
+                        maximum: 65535
+                        minimum: 1024
+                        type: integer
+                      webStomp:
                         format: int32
                         maximum: 65535
                         minimum: 1024
@@ -6813,6 +7145,10 @@ spec:
                       - Amqp
                       - Management
                       - Registry
+                      - Mqtt
+                      - WebMqtt
+                      - Stomp
+                      - WebStomp
                       type: string
                   required:
                   - access

@@ -30,6 +30,9 @@ pub(crate) struct Args {
     /// End when the process that started this one ends, however it ends
     #[arg(long, hide = true)]
     exit_with_parent: bool,
+    /// Start without a listener for MQTT or STOMP whose port is taken
+    #[arg(long, hide = true)]
+    optional_plugins: bool,
     /// File that holds the rack, where broker.rack is empty
     #[arg(long, hide = true, env = operator::await_rack::RACK_FILE)]
     rack_file: Option<PathBuf>,
@@ -53,6 +56,7 @@ pub(crate) fn run(mut args: Args) -> Result<()> {
     if let (None, Some(file)) = (&config.base.rack, &args.rack_file) {
         config.base.rack = operator::await_rack::saved(file);
     }
+    config.are_plugins_optional = args.optional_plugins;
     config.manifests = Some(Arc::new(operator_migrate::Editor {
         brokers: Box::new(crate::migration::Brokers::new()?),
         refused_by_brokers: crate::manifests::refused_by_brokers,

@@ -1,4 +1,4 @@
-//! `millrace connection`: the connections of AMQP and Kafka clients.
+//! `millrace connection`: the connections of AMQP, MQTT, STOMP and Kafka clients.
 
 use anyhow::{Result, ensure};
 use clap::Subcommand;
@@ -24,7 +24,7 @@ pub(crate) struct Args {
 
 #[derive(Subcommand)]
 enum Verb {
-    /// The open AMQP connections
+    /// The open AMQP, MQTT and STOMP connections
     List {
         #[command(flatten)]
         filter: Filter,
@@ -32,7 +32,7 @@ enum Verb {
         #[arg(long, conflicts_with = "vhost")]
         kafka: bool,
     },
-    /// Close AMQP connections; their unacknowledged messages are delivered again
+    /// Close AMQP, MQTT and STOMP connections; their unacknowledged messages are delivered again
     Close {
         #[command(flatten)]
         filter: Filter,
@@ -72,6 +72,8 @@ struct Connection {
     #[serde(alias = "connected_at")]
     connected_ms: i64,
     client_properties: Value,
+    #[serde(default)]
+    protocol: String,
 }
 
 pub(crate) async fn run(args: Args) -> Result<()> {
@@ -203,7 +205,7 @@ fn reason(text: &str) -> Result<String, &'static str> {
         .ok_or("write printable ASCII characters only")
 }
 
-fn summary(connections: &[Connection]) -> Table<7> {
+fn summary(connections: &[Connection]) -> Table<8> {
     let mut table = Table::new([
         "CONNECTION",
         "CLIENT",
@@ -212,6 +214,7 @@ fn summary(connections: &[Connection]) -> Table<7> {
         "STATE",
         "CHANNELS",
         "AGE",
+        "PROTOCOL",
     ]);
     for one in connections {
         table.row([
@@ -222,6 +225,7 @@ fn summary(connections: &[Connection]) -> Table<7> {
             one.state.clone(),
             one.channels.to_string(),
             age(one.connected_ms),
+            one.protocol.clone(),
         ]);
     }
     table

@@ -29,7 +29,7 @@ pub(crate) struct Args {
     /// PEM file with the CAs that verify the brokers [default: the Secret CLUSTER-ca-bundle]
     #[arg(long, value_name = "FILE")]
     ca_file: Option<PathBuf>,
-    /// PEM file with a client certificate for all Kafka and AMQP connections
+    /// PEM file with a client certificate for all Kafka, AMQP, MQTT and STOMP connections, except WebSockets
     #[arg(long, value_name = "FILE")]
     cert_file: Option<PathBuf>,
     /// PEM file with that certificate's key [default: the certificate's file]

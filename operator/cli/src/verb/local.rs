@@ -4,6 +4,9 @@ use std::net::IpAddr;
 use std::path::PathBuf;
 
 use anyhow::{Context as _, Result};
+use api::listener::Plugin;
+use clap::builder::FalseyValueParser;
+use operator::local::plugins::{Wanted, parse_port};
 use operator::local::reach::{Reach, parse_host};
 use operator::local::{self, Options, manifest};
 
@@ -34,6 +37,15 @@ pub(crate) struct Args {
     /// Serve no schema registry, and leave its ports to another
     #[arg(long)]
     no_registry: bool,
+    /// Serve no MQTT, and leave its ports to another
+    #[arg(long, env = "MILLRACE_NO_MQTT", value_parser = FalseyValueParser::new())]
+    no_mqtt: bool,
+    /// Serve no STOMP, and leave its ports to another
+    #[arg(long, env = "MILLRACE_NO_STOMP", value_parser = FalseyValueParser::new())]
+    no_stomp: bool,
+    /// Serve mqtt, mqtt_ws, stomp or stomp_ws at this port of broker 0, whatever the offset; may be given more than once
+    #[arg(long = "port", value_name = "NAME=PORT", value_parser = parse_port)]
+    ports: Vec<(Plugin, u16)>,
     /// Use TLS, logins and ACLs on every listener, with a CA and an administrator in the data directory
     #[arg(long)]
     tls: bool,
@@ -56,6 +68,11 @@ pub(crate) fn run(args: Args) -> Result<()> {
             advertised: args.advertise,
         },
         serves_registry: !args.no_registry,
+        plugins: Wanted {
+            is_without_mqtt: args.no_mqtt,
+            is_without_stomp: args.no_stomp,
+            ports: args.ports,
+        },
         tls: args.tls,
         ready_file: args.ready_file,
         queue_memory_bytes: broker::queue::Config::default().memory_bytes_max,

@@ -54,6 +54,8 @@ impl Place {
             .arg("--data")
             .arg(self.path("data"))
             .args(["--port-offset", &offset.to_string()])
+            // Their ports could be the management ports of another test.
+            .args(["--no-mqtt", "--no-stomp"])
             .stdin(Stdio::null())
             .stdout(Stdio::piped())
             .stderr(Stdio::piped());

@@ -1,5 +1,7 @@
 //! The broker's listeners: those of Kafka's keys, and a default for each kind that they lack.
 
+use api::listener::Plugin;
+
 use super::Settings;
 
 const PROTOCOL_MAP: &str = "listener.security.protocol.map";
@@ -92,8 +94,16 @@ impl Listeners {
             "AMQPS" => "AMQP",
             "PEER" | "CONTROLLER" => "PEER",
             _ if self.controllers.iter().any(|listed| listed == name) => "PEER",
-            _ => mapped.map_or("KAFKA", |(_, kind)| kind),
+            _ => match (mapped, Plugin::of_listener(name)) {
+                (Some((_, kind)), _) => kind,
+                (None, Some((plugin, _))) if !self.has_protocol(name) => plugin.kind(),
+                (None, _) => "KAFKA",
+            },
         }
+    }
+
+    fn has_protocol(&self, name: &str) -> bool {
+        self.protocols.iter().any(|(listed, _)| listed == name)
     }
 
     pub(super) fn first(&self, kind: &str) -> Option<&Entry> {
@@ -155,9 +165,14 @@ impl Listeners {
 
     /// Leaves out a listener whose port another one has.
     pub(super) fn add_default(&mut self, kind: &str, host: &str, port: &str) {
-        if self.first(kind).is_none() && self.bound.iter().all(|one| one.port() != port) {
+        if self.has_room_for(kind, port) {
             self.bound.push(Entry::new(kind, host, port));
         }
+    }
+
+    /// Whether no listener has this kind or this port.
+    pub(super) fn has_room_for(&self, kind: &str, port: &str) -> bool {
+        self.first(kind).is_none() && self.bound.iter().all(|one| one.port() != port)
     }
 
     /// Returns the new listener's name.
@@ -167,11 +182,16 @@ impl Listeners {
             .iter()
             .filter(|one| self.kind(&one.name) == kind)
             .count();
+        // A Kafka listener may be called MQTT, and the protocol map alone would make it one.
+        let is_plugin = Plugin::of_kind(kind).is_some();
         let name = match earlier {
-            0 => kind.to_owned(),
-            _ => format!("{kind}_{}", earlier + 1),
+            0 if !is_plugin || self.kind(kind) == kind => kind.to_owned(),
+            _ => format!(
+                "{kind}_{}",
+                earlier + 1 + usize::from(self.kind(kind) != kind)
+            ),
         };
-        if earlier > 0 {
+        if earlier > 0 || is_plugin {
             self.kinds.push((name.clone(), kind.to_owned()));
         }
         if has_tls {

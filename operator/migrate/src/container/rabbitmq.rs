@@ -6,9 +6,10 @@ use std::path::{Path, PathBuf};
 use api::config::{Scope, catalogue};
 use serde_json::{Value, json};
 
-use super::{Reading, quorum, rabbitmq_oauth};
+use super::{Reading, quorum, rabbitmq_oauth, rabbitmq_plugins};
 use crate::protection::{UNKNOWN, looks_like_security_setting};
-use crate::rabbitmq_conf::{self, ERLANG_TERMS, Keys, Meaning, below, is_bound, oauth};
+use crate::rabbitmq_conf::enabled::Enabled;
+use crate::rabbitmq_conf::{self, ERLANG_TERMS, Keys, Meaning, below, is_bound, oauth, plugins};
 
 const FOLDER: &str = "/etc/rabbitmq";
 const BITNAMI_FILE: &str = "/bitnami/rabbitmq/conf/custom.conf";
@@ -32,6 +33,7 @@ const VARIABLES: [(&str, &str); 11] = [
 
 pub(super) struct Rabbitmq {
     pub(super) keys: Keys,
+    pub(super) enabled: Enabled,
     pub(super) is_configured: bool,
     pub(super) is_protected: bool,
 }
@@ -42,10 +44,11 @@ pub(super) fn read(
     environment: &BTreeMap<String, String>,
     is_kafka_protected: bool,
 ) -> Rabbitmq {
+    let enabled = rabbitmq_plugins::read(reading);
     let mut keys = read_files(reading, environment);
     read_variables(reading, &mut keys, environment);
     for (key, value) in &keys {
-        match rabbitmq_conf::meaning(&keys, key, value) {
+        match plugins::meaning((&keys, &enabled), true, key, value) {
             Meaning::Setting(ours, value) => match catalogue(Scope::Broker).check(ours, &value) {
                 Ok(_) => reading.set_default(ours, value),
                 Err(refused) => reading.refuse(key, &refused.to_string()),
@@ -56,6 +59,7 @@ pub(super) fn read(
             Meaning::Refused(why) => reading.refuse(key, why),
         }
     }
+    rabbitmq_plugins::complete_anonymous(reading, &keys, &enabled);
     if rabbitmq_conf::refuses_passwords(&keys) {
         reading.refuse("auth_mechanisms", rabbitmq_conf::NEEDS_PASSWORDS);
     }
@@ -104,6 +108,7 @@ pub(super) fn read(
             || is_confined
             || has_password,
         keys,
+        enabled,
     }
 }
 
@@ -169,10 +174,7 @@ fn check_other_files(reading: &mut Reading<'_>, folder: Option<&Path>) {
             reading.refuse(&name, ERLANG_TERMS);
         }
     }
-    for path in ["enabled_plugins", "rabbitmq-env.conf"]
-        .into_iter()
-        .filter_map(|name| Some(folder?.join(name)))
-    {
+    if let Some(path) = folder.map(|folder| folder.join("rabbitmq-env.conf")) {
         let name = path.display().to_string();
         match reading.text(&name, &path) {
             Some(text)

@@ -1,8 +1,11 @@
-//! The listeners of AMQP and the management API, with their TLS, from the keys of `rabbitmq.conf`.
+//! The listeners of AMQP, MQTT, STOMP and the management API, with their TLS, from the keys of `rabbitmq.conf`.
+
+use api::listener::Plugin;
 
 use super::Reading;
 use super::listeners::{ANY, LOOPBACK, Listeners};
-use crate::rabbitmq_conf::{Keys, below};
+use super::rabbitmq::Rabbitmq;
+use crate::rabbitmq_conf::{Keys, below, plugins};
 
 const AMQP_TLS: &str = "ssl_options.";
 const MANAGEMENT_TLS: &str = "management.ssl.";
@@ -20,10 +23,11 @@ const SUITES: [(&str, &str); 3] = [
 /// A listener that Kafka's keys have named already takes the place of a default one.
 pub(super) fn add(
     reading: &mut Reading<'_>,
-    keys: &Keys,
+    rabbitmq: &Rabbitmq,
     listeners: &mut Listeners,
     is_hidden: bool,
 ) {
+    let keys = &rabbitmq.keys;
     let any = if is_hidden { LOOPBACK } else { ANY };
     if below(keys, "listeners.tcp").next().is_none() {
         listeners.add_default("AMQP", any, "5672");
@@ -33,7 +37,7 @@ pub(super) fn add(
     }
     let secured = below(keys, "listeners.ssl.")
         .map(|(_, address)| listeners.add("AMQP", host_and_port(address), true));
-    add_tls(reading, keys, AMQP_TLS, &Vec::from_iter(secured));
+    let mut with_amqp_tls = Vec::from_iter(secured);
 
     let get = |key: &str| keys.get(key).map(String::as_str);
     let host = |key: &str| get(key).unwrap_or(any);
@@ -46,25 +50,60 @@ pub(super) fn add(
     }
     let secured = get("management.ssl.port")
         .map(|port| listeners.add("MANAGEMENT", (host("management.ssl.ip"), port), true));
-    add_tls(reading, keys, MANAGEMENT_TLS, secured.as_slice());
-    // Without a certificate of its own, the management API has that of AMQP.
+    add_http_tls(reading, keys, MANAGEMENT_TLS, secured.as_slice());
+    for (rest, _) in
+        below(keys, "management.tcp.").filter(|(rest, _)| !matches!(*rest, "port" | "ip"))
+    {
+        reading.ignore(&format!("management.tcp.{rest}"), "it has no counterpart");
+    }
+
+    for &plugin in &rabbitmq.enabled {
+        let secured = add_plugin(keys, plugin, listeners, any);
+        match plugin.is_websocket() {
+            true => add_http_tls(
+                reading,
+                keys,
+                &format!("{}ssl.", plugins::prefix(plugin)),
+                &secured,
+            ),
+            false => with_amqp_tls.extend(secured),
+        }
+    }
+    add_tls(reading, keys, AMQP_TLS, &with_amqp_tls);
+}
+
+/// Returns the names of the listeners with TLS.
+fn add_plugin(keys: &Keys, plugin: Plugin, listeners: &mut Listeners, any: &str) -> Vec<String> {
+    let mut secured = Vec::new();
+    for address in plugins::addresses(keys, plugin) {
+        let usual = plugin.port(address.has_tls).to_string();
+        let is_default = address.port.is_none() && !address.has_tls;
+        if is_default && !listeners.has_room_for(plugin.kind(), &usual) {
+            continue;
+        }
+        let place = (address.host.unwrap_or(any), address.port.unwrap_or(&usual));
+        let name = listeners.add(plugin.kind(), place, address.has_tls);
+        secured.extend(address.has_tls.then_some(name));
+    }
+    secured
+}
+
+/// Without a certificate of its own, such a listener has that of AMQP.
+fn add_http_tls(reading: &mut Reading<'_>, keys: &Keys, prefix: &str, secured: &[String]) {
+    let get = |key: &str| keys.get(key).map(String::as_str);
+    add_tls(reading, keys, prefix, secured);
     for (name, (theirs, ours)) in secured
         .iter()
         .flat_map(|name| KEY_FILES.map(|file| (name, file)))
     {
-        if let Some(path) =
-            get(&format!("{AMQP_TLS}{theirs}")).filter(|_| get("management.ssl.certfile").is_none())
+        if let Some(path) = get(&format!("{AMQP_TLS}{theirs}"))
+            .filter(|_| get(&format!("{prefix}certfile")).is_none())
         {
             reading.set_default(
                 &format!("listener.name.{}.{ours}", name.to_ascii_lowercase()),
                 path,
             );
         }
-    }
-    for (rest, _) in
-        below(keys, "management.tcp.").filter(|(rest, _)| !matches!(*rest, "port" | "ip"))
-    {
-        reading.ignore(&format!("management.tcp.{rest}"), "it has no counterpart");
     }
 }
 
@@ -86,7 +125,7 @@ fn add_tls(reading: &mut Reading<'_>, keys: &Keys, prefix: &str, listeners: &[St
             "cacertfile" => own.push(("ssl.truststore.location", value.to_owned())),
             "versions" => versions.push(value.replace("tlsv", "TLSv")),
             "ciphers" => suites.get_or_insert_default().extend(suite(value)),
-            "port" | "ip" | "verify" | "fail_if_no_peer_cert" => {}
+            "port" | "ip" | "listener" | "verify" | "fail_if_no_peer_cert" => {}
             "crl_check" if value != "false" => reading.refuse(&key, "revocation lists are not checked; remove the key, and delete the users of revoked certificates"),
             "password" => reading.refuse(&key, "encrypted keys are not read; decrypt the key with openssl pkey, and remove the password"),
             _ => reading.ignore(&key, "it has no counterpart"),

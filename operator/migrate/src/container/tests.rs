@@ -428,3 +428,84 @@ fn the_keys_of_the_oauth_plugin_are_obeyed_or_refused() {
         refused("", &[(CONF, &with_keys(line))], name);
     }
 }
+
+const PLUGINS: &str = "/etc/rabbitmq/enabled_plugins";
+
+/// The listeners for MQTT and STOMP.
+fn plugin_listeners(container: &Container) -> String {
+    let all = container.settings["listeners"].split(',');
+    Vec::from_iter(all.filter(|one| one.contains("MQTT") || one.contains("STOMP"))).join(",")
+}
+
+#[test]
+fn enabled_plugins_open_their_listeners() {
+    let file = (
+        PLUGINS,
+        "[rabbitmq_management,rabbitmq_web_mqtt,rabbitmq_top].\n",
+    );
+    let other = ("/plugins", "[rabbitmq_stomp].");
+    for (variables, expected) in [
+        ("", "MQTT://:1883,MQTT_WS://:15675"),
+        ("RABBITMQ_ENABLED_PLUGINS_FILE=/plugins", "STOMP://:61613"),
+        ("RABBITMQ_ENABLED_PLUGINS_FILE=/none", ""),
+        (
+            "RABBITMQ_PLUGINS=rabbitmq_web_stomp",
+            "STOMP://:61613,STOMP_WS://:15674",
+        ),
+        (
+            "RABBITMQ_PLUGINS=rabbitmq_mqtt KAFKA_LISTENERS=PLAINTEXT://:9092,MQTT://:2000",
+            "MQTT://:2000",
+        ),
+    ] {
+        let container = check(variables, &[file, other], "");
+        assert_eq!(plugin_listeners(&container), expected, "{variables}");
+    }
+    let container = check("", &[file], "millrace.mqtt.anonymous=");
+    assert!(
+        container
+            .ignored
+            .iter()
+            .any(|(name, _)| name == "rabbitmq_top")
+    );
+    let container = check("", &[(PLUGINS, "rabbitmq_mqtt")], "");
+    assert_eq!(plugin_listeners(&container), "");
+    assert!(
+        container
+            .notes
+            .iter()
+            .any(|note| note.contains("enables no plugin"))
+    );
+}
+
+#[test]
+fn a_plugin_gets_its_addresses_and_the_right_certificate() {
+    let conf = "ssl_options.certfile = /all.pem\nssl_options.verify = verify_peer\nssl_options.fail_if_no_peer_cert = true\n\
+        mqtt.listeners.tcp = none\nmqtt.listeners.ssl.default = 8883\nmqtt.allow_anonymous = true\n\
+        web_mqtt.tcp.ip = 127.0.0.1\nweb_mqtt.ssl.port = 443\nweb_mqtt.ssl.certfile = /web.pem\n";
+    let files = [
+        (PLUGINS, "[rabbitmq_web_mqtt]."),
+        ("/etc/rabbitmq/rabbitmq.conf", conf),
+    ];
+    let expected = "listener.name.mqtt.ssl.keystore.location=/all.pem listener.name.mqtt.ssl.client.auth=required \
+        listener.name.mqtt_ws_2.ssl.keystore.location=/web.pem listener.name.mqtt_ws_2.ssl.client.auth=none \
+        millrace.listener.kinds=MQTT:MQTT,MQTT_WS:MQTT_WS,MQTT_WS_2:MQTT_WS \
+        millrace.mqtt.anonymous=true millrace.amqp.anonymous.login.user=guest";
+    let container = check("", &files, expected);
+    assert_eq!(
+        plugin_listeners(&container),
+        "MQTT://:8883,MQTT_WS://127.0.0.1:15675,MQTT_WS_2://:443"
+    );
+    let protocols = &container.settings["listener.security.protocol.map"];
+    assert!(protocols.contains("MQTT:SSL,MQTT_WS_2:SSL"), "{protocols}");
+}
+
+#[test]
+fn a_plugin_neither_takes_a_kafka_listeners_name_nor_opens_a_protected_kafka() {
+    let files = [(PLUGINS, "[rabbitmq_mqtt].")];
+    let named = "KAFKA_LISTENERS=MQTT://:9092 KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=MQTT:PLAINTEXT";
+    let container = check(named, &files, "millrace.listener.kinds=MQTT_2:MQTT");
+    assert_eq!(plugin_listeners(&container), "MQTT://:9092,MQTT_2://:1883");
+    let protected = "KAFKA_LISTENERS=SASL_PLAINTEXT://:9092 KAFKA_SASL_ENABLED_MECHANISMS=PLAIN";
+    let container = check(protected, &files, "");
+    assert_eq!(plugin_listeners(&container), "MQTT://127.0.0.1:1883");
+}

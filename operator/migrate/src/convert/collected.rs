@@ -24,6 +24,8 @@ pub(super) struct Collected<'a> {
     pub(super) namespace: String,
     pub(super) drafts: Vec<Draft>,
     pub(super) installations: Vec<Installation>,
+    /// Of the files `enabled_plugins`.
+    pub(super) plugins: crate::rabbitmq_conf::enabled::Enabled,
     /// The node pools that no `Kafka` has taken yet.
     pub(super) pools: Vec<Pool>,
     /// The spec of each `Kafka`, by which its users are judged.
@@ -55,6 +57,7 @@ impl<'a> Collected<'a> {
             namespace,
             drafts: Vec::new(),
             installations: Vec::new(),
+            plugins: BTreeSet::new(),
             pools: Vec::new(),
             kafkas: BTreeMap::new(),
             users: Vec::new(),

@@ -9,8 +9,7 @@ use operator::local::manifest::Problem;
 use serde_json::{Value, json};
 
 use super::super::draft::Envelope;
-use super::super::protection::looks_like_security_setting;
-use super::super::rabbitmq_conf::{self, Keys, below};
+use super::super::rabbitmq_conf::{self, Keys, below, enabled};
 use super::super::remark::Origin;
 use super::collected::Collected;
 use super::installation::{self, Installation, VOLUME_BYTES_DEFAULT};
@@ -18,23 +17,13 @@ use super::resource::Resource;
 use super::shape::Shape::{Flag, List, Mapping, Number, Text};
 use super::shape::{self, Shape};
 use super::stated::{Fields, copy, items};
-use super::{pod, rabbitmq_keys, rabbitmq_logins};
+use super::{pod, rabbitmq_keys, rabbitmq_logins, rabbitmq_plugins};
 
 /// The kind of the document that stands for a file `*.conf`.
 pub(super) const FILE_KIND: &str = "rabbitmq.conf";
+/// The kind of the document that stands for a file of enabled plugins.
+pub(super) const PLUGINS_KIND: &str = enabled::FILE;
 const ADDITIONAL: &str = "spec.rabbitmq.additionalConfig";
-const BUILT_IN_PLUGINS: [&str; 10] = [
-    "rabbitmq_auth_backend_oauth2",
-    "rabbitmq_auth_mechanism_ssl",
-    "rabbitmq_consistent_hash_exchange",
-    "rabbitmq_federation",
-    "rabbitmq_federation_management",
-    "rabbitmq_management",
-    "rabbitmq_peer_discovery_k8s",
-    "rabbitmq_prometheus",
-    "rabbitmq_shovel",
-    "rabbitmq_shovel_management",
-];
 
 const SHAPES: [(&str, Shape); 8] = [
     ("spec", Mapping),
@@ -53,8 +42,13 @@ const SHAPES: [(&str, Shape); 8] = [
     ("spec.tls.disableNonTLSListeners", Flag),
 ];
 
-/// The text of a file `*.conf`, as a document.
+/// The text of a file `*.conf` or `enabled_plugins`, as a document.
 pub(super) fn wrapped(path: &Path, text: &str) -> Option<String> {
+    if path.file_stem().is_some_and(|stem| stem == enabled::FILE) {
+        let document =
+            json!({ "apiVersion": super::RABBITMQ, "kind": PLUGINS_KIND, "plugins": text });
+        return Some(document.to_string());
+    }
     let document =
         || json!({ "apiVersion": super::RABBITMQ, "kind": FILE_KIND, "text": text }).to_string();
     path.extension()
@@ -65,9 +59,11 @@ pub(super) fn wrapped(path: &Path, text: &str) -> Option<String> {
 pub(super) fn file(all: &mut Collected<'_>, resource: &Resource) -> Result<(), Problem> {
     let origin = &resource.origin;
     let mut new = begin(origin, all.envelope(None, None, None));
+    let listed = all.plugins.clone();
     let keys = rabbitmq_keys::read(
         all,
         &mut new,
+        &listed,
         "",
         resource.value["text"].as_str().unwrap_or_default(),
     )?;
@@ -194,10 +190,18 @@ fn begin(origin: &Origin, envelope: Envelope) -> Installation {
 }
 
 fn end(all: &mut Collected<'_>, new: Installation) {
-    if new.plain_amqp.is_some() {
+    if let Some(plain) = &new.plain_amqp {
         let name = &new.envelope.cluster.name;
+        let has_plugins = ["mqtt", "webMqtt", "stomp", "webStomp"]
+            .iter()
+            .any(|field| !plain[*field].is_null());
+        let clients = if has_plugins {
+            "clients"
+        } else {
+            "AMQP clients"
+        };
         let text = format!(
-            "AMQP clients without TLS connect to the Service {name}-amqp-bootstrap; the management API has TLS, on port 15671"
+            "{clients} without TLS connect to the Service {name}-amqp-bootstrap; the management API has TLS, on port 15671"
         );
         all.remarks.push(new.origin.note("", text));
     }
@@ -308,9 +312,12 @@ fn read_settings(
     rabbitmq: &Value,
 ) -> Result<Keys, Problem> {
     let origin = new.origin.clone();
+    let names = items(&rabbitmq["additionalPlugins"]).filter_map(Value::as_str);
+    let listed = rabbitmq_plugins::read(all, &origin, "spec.rabbitmq.additionalPlugins", names)?;
     let keys = rabbitmq_keys::read(
         all,
         new,
+        &listed,
         ADDITIONAL,
         rabbitmq["additionalConfig"].as_str().unwrap_or_default(),
     )?;
@@ -320,17 +327,6 @@ fn read_settings(
     {
         let reason = rabbitmq_conf::ERLANG_TERMS;
         return Err(origin.problem("spec.rabbitmq.advancedConfig", reason));
-    }
-    let plugins = items(&rabbitmq["additionalPlugins"]).filter_map(Value::as_str);
-    for plugin in plugins.filter(|plugin| !BUILT_IN_PLUGINS.contains(plugin)) {
-        let (field, reason) = (
-            "spec.rabbitmq.additionalPlugins",
-            format!("{plugin} is not provided; remove it"),
-        );
-        match looks_like_security_setting(plugin) || plugin == "rabbitmq_trust_store" {
-            true => return Err(origin.problem(field, reason)),
-            false => all.remarks.push(origin.left_out(field, reason)),
-        }
     }
     let fields = Fields {
         origin: &origin,

@@ -4,15 +4,17 @@ use api::config::{Scope, catalogue};
 use operator::local::manifest::Problem;
 use serde_json::Value;
 
-use super::super::rabbitmq_conf::{self, Keys, Meaning, is_bound};
+use super::super::rabbitmq_conf::enabled::Enabled;
+use super::super::rabbitmq_conf::{self, Keys, Meaning, is_bound, plugins};
 use super::collected::Collected;
 use super::installation::Installation;
-use super::rabbitmq_logins;
+use super::{rabbitmq_logins, rabbitmq_plugins};
 
 /// No remark quotes a value, which may be a password.
 pub(super) fn read(
     all: &mut Collected<'_>,
     new: &mut Installation,
+    listed: &Enabled,
     field: &str,
     text: &str,
 ) -> Result<Keys, Problem> {
@@ -27,7 +29,7 @@ pub(super) fn read(
     }
     for (key, value) in &keys {
         let told = |why: &str| format!("{key}: {why}");
-        let meaning = match rabbitmq_conf::meaning(&keys, key, value) {
+        let meaning = match plugins::meaning((&keys, listed), false, key, value) {
             Meaning::Deployment => deployment(key, value),
             Meaning::Setting(..) if key == "anonymous_login_pass" => {
                 Some(Meaning::Ignored("a manifest holds no password"))
@@ -47,6 +49,7 @@ pub(super) fn read(
             Some(Meaning::Deployment | Meaning::Provider) | None => {}
         }
     }
+    let may_be_plain = new.plain_amqp.is_some();
     if keys
         .get("listeners.tcp")
         .is_some_and(|value| value == "none")
@@ -58,6 +61,7 @@ pub(super) fn read(
         }
         new.plain_amqp = None;
     }
+    rabbitmq_plugins::add_listeners(all, new, (&keys, listed), may_be_plain);
     rabbitmq_logins::read_provider(all, new, field, &keys)?;
     Ok(keys)
 }
@@ -65,6 +69,23 @@ pub(super) fn read(
 /// `None` for a key that the conversion carries over in another form.
 fn deployment(key: &str, value: &str) -> Option<Meaning> {
     use Meaning::{Ignored, Refused};
+    if let Some((plugin, rest)) = plugins::split(key) {
+        let is_usual = [false, true]
+            .map(|has_tls| plugin.port(has_tls).to_string())
+            .iter()
+            .any(|port| port == value);
+        // The same key of AMQP or of the management API has the same fate.
+        let alike = match rest {
+            _ if is_usual || value == "none" => return None,
+            "port" | "tcp.port" | "ssl.port" => "management.tcp.port".to_owned(),
+            "tcp.ip" | "ssl.ip" => "management.tcp.ip".to_owned(),
+            _ if rest.starts_with("listeners.") || rest.ends_with(".listener") => {
+                "listeners.tcp.own".to_owned()
+            }
+            _ => format!("management.{rest}"),
+        };
+        return deployment(&alike, value);
+    }
     let option = key
         .strip_prefix("ssl_options.")
         .or_else(|| key.strip_prefix("management.ssl."));

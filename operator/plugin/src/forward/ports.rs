@@ -5,6 +5,8 @@ use std::io;
 use std::net::Ipv4Addr;
 
 use anyhow::{Context as _, Result};
+use api::listener::Plugin;
+use operator::cluster::plugins;
 use tokio::net::TcpListener;
 
 #[cfg(test)]
@@ -22,6 +24,7 @@ pub const OFFSET_MAX: u16 = u16::MAX - FIRST_BROKER - BROKER_ID_MAX;
 pub enum Service {
     Kafka,
     Amqp,
+    Plugin(Plugin),
     Management,
     Registry,
     Admin,
@@ -32,6 +35,7 @@ impl fmt::Display for Service {
         f.pad(match self {
             Self::Kafka => "Kafka",
             Self::Amqp => "AMQP",
+            Self::Plugin(plugin) => plugins::name(*plugin),
             Self::Management => "management",
             Self::Registry => "registry",
             Self::Admin => "admin",
@@ -44,6 +48,7 @@ pub(super) fn open_service(service: Service, offset: u16) -> Result<TcpListener>
     let default = match service {
         Service::Kafka => api::port::KAFKA,
         Service::Amqp => api::port::AMQP,
+        Service::Plugin(plugin) => plugin.port(false),
         Service::Management => api::port::MANAGEMENT,
         Service::Registry => api::port::REGISTRY,
         Service::Admin => api::port::ADMIN,

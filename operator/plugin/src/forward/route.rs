@@ -4,12 +4,14 @@ use std::collections::BTreeMap;
 
 use anyhow::{Context as _, Result, bail, ensure};
 use api::http::{Tls, Trust};
+use api::listener::Plugin;
 use api::secret::Secret;
 use crds::broker_cluster::{ADMIN_PORT, BrokerClusterSpec};
 use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt as _;
 
 use super::ports::Service;
+use operator::cluster::plugins;
 use operator::{is_broker_of, is_ready};
 
 #[cfg(test)]
@@ -82,6 +84,12 @@ pub(super) fn listeners(
             .map_or(plain.port, |s| s.ports.registry)
     });
     all.extend(registry.map(|port| (Service::Registry, listener(port, ca, None))));
+    all.extend(Plugin::ALL.into_iter().filter_map(|plugin| {
+        // Any web page can also open a WebSocket to a local port.
+        let identity = identity.as_ref().filter(|_| !plugin.is_websocket());
+        let port = plugins::port(spec, plugin)?;
+        Some((Service::Plugin(plugin), listener(port, ca, identity)))
+    }));
     Ok(all)
 }
 

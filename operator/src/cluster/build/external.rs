@@ -20,7 +20,7 @@ pub(in crate::cluster) fn broker_name(
     format!("{}-{}-{id}", cluster.name, listener.name)
 }
 
-/// AMQP needs no Service for each broker, since every broker serves every queue.
+/// Only Kafka needs a Service for each broker, since every broker serves every queue.
 pub(in crate::cluster) fn services(cluster: &Cluster) -> Vec<Service> {
     let mut all = Vec::new();
     for listener in &cluster.external {
@@ -33,11 +33,11 @@ pub(in crate::cluster) fn services(cluster: &Cluster) -> Vec<Service> {
 }
 
 fn bootstrap(cluster: &Cluster, listener: &ExternalListener) -> Service {
-    let kafka = listener.kafka.map(|p| port(listener, Protocol::Kafka, p));
-    let amqp = listener.amqp.map(|p| port(listener, Protocol::Amqp, p));
+    let served = listener.served();
+    let ports = served.map(|(protocol, ports)| port(listener, protocol, ports));
     let spec = ServiceSpec {
         selector: Some(selector(cluster)),
-        ports: Some(kafka.into_iter().chain(amqp).collect()),
+        ports: Some(ports.collect()),
         ..ServiceSpec::default()
     };
     let template = listener.service.clone().unwrap_or_default();

@@ -1,5 +1,6 @@
 //! The NetworkPolicy of the brokers' pods. It restricts incoming connections only.
 
+use api::listener::Plugin;
 use crds::broker_cluster::BrokerCluster;
 use k8s_openapi::api::networking::v1::{
     NetworkPolicy, NetworkPolicyIngressRule, NetworkPolicyPeer, NetworkPolicyPort,
@@ -9,6 +10,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, LabelSelecto
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 
 use super::{Cluster, label_selector, metadata};
+use crate::cluster::plugins;
 
 /// `operator` is the operator's namespace. Without it, operators of every namespace are admitted.
 pub(in crate::cluster) fn build(
@@ -39,6 +41,9 @@ pub(in crate::cluster) fn build(
     // The plain ports are listed also when they are closed, for the pods that a roll has not reached.
     let mut inside = vec!["kafka", "amqp", "management"];
     inside.extend(object.spec.listeners.registry.map(|_| "registry"));
+    for plugin in Plugin::ALL {
+        inside.extend(plugins::plain_port(&object.spec, plugin).map(|_| plugins::name(plugin)));
+    }
     let mut outside = Vec::new();
     for listener in &cluster.listeners {
         match listener.external {

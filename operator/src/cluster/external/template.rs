@@ -46,8 +46,8 @@ pub(in crate::cluster) fn check(spec: &BrokerClusterSpec) -> Result<(), Refusal>
 
 /// A field that could have no effect.
 fn unused_field(listener: &ExternalListener) -> Option<String> {
-    let mut ports = listener.kafka.iter().chain(&listener.amqp);
-    let has_node_fields = ports.any(|ports| ports.node_port.is_some())
+    let mut ports = listener.served();
+    let has_node_fields = ports.any(|(_, ports)| ports.node_port.is_some())
         || listener.first_broker_node_port.is_some()
         || listener.external_traffic_policy.is_some();
     let has_balancer_fields =

@@ -151,6 +151,10 @@ fn endpoints(layout: &Layout, ca: Option<String>) -> Endpoints {
         .and_then(|s| s.spec.mechanisms.first());
     let (scheme, ports) = (layout.http_scheme(), layout.main_ports());
     let host = layout.reach.host();
+    let uri_entry = |(plugin, port): (_, u16)| {
+        let address = format!("{host}:{port}");
+        crate::cluster::plugins::uri_entry(plugin, layout.security.is_some(), &address)
+    };
     Endpoints {
         kafka: layout.addresses("KAFKA").join(","),
         mechanism: mechanism.map(|mechanism| mechanism.name().to_owned()),
@@ -160,6 +164,7 @@ fn endpoints(layout: &Layout, ca: Option<String>) -> Endpoints {
         admin_uri: format!("{scheme}://localhost:{}", ports.admin),
         management_uri: Some(format!("{scheme}://{host}:{}", ports.management)),
         registry_uri: layout.registry_urls().into_iter().next(),
+        plugin_uris: layout.plugin_ports().map(uri_entry).collect(),
         external: Vec::new(),
         ca,
         admin_ca: None,

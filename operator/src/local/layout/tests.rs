@@ -7,6 +7,7 @@ fn layout(brokers: u16) -> Layout {
         voters: voters(brokers),
         data: PathBuf::from("/data"),
         ports: Ports::moved(100, brokers).unwrap(),
+        plugins: Vec::new(),
         reach: Reach::default(),
         queue_memory_bytes: 3000,
         security: None,

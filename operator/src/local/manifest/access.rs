@@ -99,6 +99,7 @@ impl Manifests {
         let obeyed = self.cluster.as_ref().filter(|_| !tls);
         (tls || block.is_some()).then(|| Settings {
             plain: obeyed.map_or(Plain::Closed, |c| Plain::of(&c.resource.spec)),
+            plain_plugins: obeyed.map_or_else(Vec::new, |c| Plain::plugins_of(&c.resource.spec)),
             generates_administrator: !is_declared,
             ..Settings::new(block)
         })

@@ -114,6 +114,7 @@ impl Manifests {
             voters: layout::voters(brokers),
             data: "data".into(),
             ports: Ports::DEFAULT,
+            plugins: crate::local::plugins::defaults(),
             reach: Reach::default(),
             queue_memory_bytes: usize::from(brokers) << 30,
             security: self.settings(false),

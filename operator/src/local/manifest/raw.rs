@@ -17,7 +17,7 @@ pub fn read(
     warnings: &mut Vec<Problem>,
 ) -> Result<Vec<Document>, Error> {
     let (mut documents, mut problems, mut bytes) = (Vec::new(), Vec::new(), 0);
-    for file in sources.files(&["rabbitmq.conf"], warnings)? {
+    for file in sources.files(&["rabbitmq.conf", "enabled_plugins"], warnings)? {
         let text = source::text_up_to(&file, file_bytes_max, warnings)?;
         let file = source::name(&file);
         let text = wrap(file, &text).unwrap_or(text);

@@ -40,6 +40,7 @@ fn what_other_machines_reach_without_a_secret_is_a_warning() {
             voters: 1,
             data: "/data".into(),
             ports: Ports::DEFAULT,
+            plugins: Vec::new(),
             reach: Reach {
                 bound: bound.parse().ok(),
                 advertised: None,

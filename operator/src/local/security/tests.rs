@@ -11,6 +11,7 @@ fn properties(settings: Settings) -> String {
         voters: 1,
         data: "/data".into(),
         ports: Ports::DEFAULT,
+        plugins: Vec::new(),
         reach: Reach::default(),
         queue_memory_bytes: 1,
         security: Some(settings),

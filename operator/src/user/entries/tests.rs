@@ -13,6 +13,7 @@ fn secured() -> Endpoints {
         admin_uri: "https://main:9644".into(),
         management_uri: None,
         registry_uri: None,
+        plugin_uris: BTreeMap::new(),
         external: vec![("lb".into(), Protocol::Kafka, "example.com:9095".into())],
         ca: Some("CA\n".into()),
         admin_ca: None,
@@ -89,4 +90,19 @@ fn the_kafka_settings_follow_the_credentials_and_the_cluster() {
         let value = |key: &str| entries.get(key).cloned().map(String::into_bytes);
         assert_eq!(credentials(value, None), held);
     }
+}
+
+#[test]
+fn mqtt_and_stomp_have_keys_only_where_they_are_served() {
+    let endpoints = Endpoints {
+        plugin_uris: [("mqtt-uri".into(), "mqtts://main:8883".into())].into(),
+        external: vec![("lb".into(), Protocol::WebStomp, "example.com:443".into())],
+        ..secured()
+    };
+    let entries = of(&user(json!({})), &held(Some("p"), false), &endpoints);
+    assert_eq!(entries["mqtt-uri"], "mqtts://main:8883");
+    assert_eq!(entries["web-stomp-address.lb"], "example.com:443");
+    assert!(!entries.contains_key("stomp-uri"));
+    // The annotation of an unchanged Secret stays as it is.
+    assert_eq!(json!(secured()).get("pluginUris"), None);
 }

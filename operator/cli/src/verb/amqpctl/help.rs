@@ -7,7 +7,7 @@ use crate::output::Lines;
 
 /// Each verb with its arguments and its purpose.
 #[rustfmt::skip]
-const VERBS: [(&str, &str, &str); 49] = [
+const VERBS: [(&str, &str, &str); 52] = [
     ("add_user", "NAME PASSWORD", "Creates a user without tags and permissions."),
     ("add_vhost", "[--default-queue-type TYPE] NAME", "Creates a virtual host."),
     ("await_startup", "", "Succeeds if the management API answers."),
@@ -28,19 +28,22 @@ const VERBS: [(&str, &str, &str); 49] = [
     ("import_definitions", "[-p VHOST] FILE (- is standard input)", "Imports definitions. Those that name no virtual host go to VHOST."),
     ("list_bindings", "[-p VHOST] [COLUMN...]", "Lists the bindings of a virtual host."),
     ("list_channels", "[COLUMN...]", "Lists AMQP channels."),
-    ("list_connections", "[COLUMN...]", "Lists AMQP connections."),
+    ("list_connections", "[COLUMN...]", "Lists the connections of AMQP, MQTT and STOMP clients."),
     ("list_consumers", "[-p VHOST] [COLUMN...]", "Lists the consumers of a virtual host."),
     ("list_exchanges", "[-p VHOST] [COLUMN...]", "Lists the exchanges of a virtual host."),
     ("list_global_parameters", "", "Lists the parameters of the cluster."),
+    ("list_mqtt_connections", "[COLUMN...]", "Lists the MQTT connections without a WebSocket."),
     ("list_operator_policies", "[-p VHOST]", "Lists the operator policies of a virtual host."),
     ("list_parameters", "[-p VHOST]", "Lists the parameters of virtual hosts."),
     ("list_permissions", "[-p VHOST]", "Lists the permissions in a virtual host."),
     ("list_policies", "[-p VHOST]", "Lists the policies of a virtual host."),
     ("list_queues", "[-p VHOST] [COLUMN...]", "Lists the queues of a virtual host."),
+    ("list_stomp_connections", "[COLUMN...]", "Lists STOMP connections."),
     ("list_topic_permissions", "[-p VHOST]", "Lists the topic permissions in a virtual host."),
     ("list_user_permissions", "USER", "Lists the permissions of a user."),
     ("list_users", "", "Lists users and their tags."),
     ("list_vhosts", "[COLUMN...]", "Lists virtual hosts."),
+    ("list_web_mqtt_connections", "[COLUMN...]", "Lists the MQTT connections over a WebSocket."),
     ("ping", "", "Succeeds if the management API answers."),
     ("purge_queue", "[-p VHOST] NAME", "Deletes the ready messages of a queue."),
     ("set_disk_free_limit", "SIZE | mem_relative FACTOR", "Sets the free disk space below which this broker blocks AMQP publishers."),

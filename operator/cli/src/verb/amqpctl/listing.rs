@@ -18,7 +18,7 @@ pub(super) struct List {
     pub(super) columns: &'static [&'static str],
 }
 
-const LISTS: [List; 15] = [
+const LISTS: [List; 18] = [
     List {
         verb: "list_bindings",
         path: "bindings",
@@ -77,6 +77,13 @@ const LISTS: [List; 15] = [
         columns: &["name", "value"],
     },
     List {
+        verb: "list_mqtt_connections",
+        path: "connections",
+        is_within: false,
+        title: "MQTT connections",
+        columns: &["client_id", "conn_name"],
+    },
+    List {
         verb: "list_operator_policies",
         path: "operator-policies",
         is_within: true,
@@ -112,6 +119,13 @@ const LISTS: [List; 15] = [
         columns: &["name", "messages"],
     },
     List {
+        verb: "list_stomp_connections",
+        path: "connections",
+        is_within: false,
+        title: "STOMP connections",
+        columns: &["conn_name", "user"],
+    },
+    List {
         verb: "list_topic_permissions",
         path: "topic-permissions",
         is_within: true,
@@ -138,6 +152,13 @@ const LISTS: [List; 15] = [
         is_within: false,
         title: "vhosts",
         columns: &["name"],
+    },
+    List {
+        verb: "list_web_mqtt_connections",
+        path: "connections",
+        is_within: false,
+        title: "Web MQTT connections",
+        columns: &["client_id", "conn_name"],
     },
 ];
 
@@ -203,7 +224,8 @@ impl List {
         formatter: Formatter,
         is_bare: bool,
     ) -> Result<String> {
-        let all = all.as_array().map(Vec::as_slice).unwrap_or_default();
+        let all = all.as_array().into_iter().flatten();
+        let all = Vec::from_iter(all.filter(|item| self.has(item)));
         for column in columns {
             if !all.is_empty() && all.iter().all(|item| self.field(item, column).is_none()) {
                 bail!("{} have no '{column}'", self.title);
@@ -213,8 +235,19 @@ impl List {
             let fields = columns.iter().map(|column| self.field(item, column));
             fields.map(Option::unwrap_or_default).collect()
         };
-        let rows: Vec<_> = all.iter().map(row).collect();
+        let rows: Vec<_> = all.into_iter().map(row).collect();
         formatter.rows(columns, &rows, !is_bare)
+    }
+
+    /// The lists of RabbitMQ's plugins have the connections of one protocol each.
+    fn has(&self, item: &Value) -> bool {
+        let protocol = item["protocol"].as_str().unwrap_or_default();
+        match self.verb {
+            "list_mqtt_connections" => protocol.starts_with("MQTT"),
+            "list_web_mqtt_connections" => protocol.starts_with("Web MQTT"),
+            "list_stomp_connections" => protocol.contains("STOMP"),
+            _ => true,
+        }
     }
 
     /// Some columns have another name in the API.
@@ -228,6 +261,10 @@ impl List {
             ("consumers", "channel_name" | "channel_pid") => {
                 return item.pointer("/channel_details/name").cloned();
             }
+            ("connections", "conn_name") => "name",
+            ("connections", "client_id") => {
+                return Some(item["client_properties"]["client_id"].clone());
+            }
             ("users", "user") => "name",
             (_, column) => column,
         };
@@ -240,6 +277,22 @@ mod tests {
     use serde_json::json;
 
     use super::Formatter::Table;
+
+    #[test]
+    fn the_list_of_a_plugin_has_only_its_protocol() {
+        let all = ["AMQP 0-9-1", "MQTT 5-0", "Web MQTT 3-1-1", "Web STOMP 1.2"].map(
+            |protocol| json!({ "protocol": protocol, "client_properties": { "client_id": "d" } }),
+        );
+        for (verb, expected) in [
+            ("list_mqtt_connections", "MQTT 5-0\td\n"),
+            ("list_web_mqtt_connections", "Web MQTT 3-1-1\td\n"),
+            ("list_stomp_connections", "Web STOMP 1.2\td\n"),
+        ] {
+            let list = super::of(verb).unwrap();
+            let text = list.text(&json!(all), &["protocol", "client_id"], Table, true);
+            assert_eq!(text.unwrap(), expected);
+        }
+    }
 
     #[test]
     fn columns_are_apart_by_tabs_under_their_names() {

@@ -1,6 +1,7 @@
 //! Warns of entries of `millrace.advertised.addresses` that no broker obeys. The brokers take them, because a broker may join later.
 
 use api::client::Admin;
+use api::listener::Plugin;
 
 use crate::output::note;
 
@@ -58,6 +59,6 @@ async fn kafka_listeners(admin: &Admin, id: i32) -> Option<Vec<String>> {
     let names = bound
         .split(',')
         .filter_map(|one| Some(one.split_once("://")?.0.trim()))
-        .filter(|name| !OTHER_LISTENERS.contains(name));
+        .filter(|name| !OTHER_LISTENERS.contains(name) && Plugin::of_listener(name).is_none());
     Some(names.map(str::to_owned).collect())
 }

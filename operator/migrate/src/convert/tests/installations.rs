@@ -582,3 +582,66 @@ fn a_rabbitmq_that_keeps_its_name_is_warned_of_the_shared_service() {
         assert_eq!(has_note, is_warned, "{cluster:?}");
     }
 }
+
+fn with_plugins(plugins: &[&str], config: &str, tls: Value) -> Value {
+    let settings = json!({ "additionalPlugins": plugins, "additionalConfig": config });
+    rabbitmq(
+        "RabbitmqCluster",
+        json!({ "rabbitmq": settings, "tls": tls }),
+    )
+}
+
+#[test]
+fn plugins_become_listeners_that_are_plain_only_where_they_were() {
+    let plugins = ["rabbitmq_web_mqtt", "rabbitmq_stomp"];
+    let config = "mqtt.listeners.tcp = none\nmqtt.listeners.ssl.default = 8883\nmqtt.prefetch = 20";
+    let found = spec(&[with_plugins(&plugins, config, Value::Null)]);
+    let (web_mqtt, stomp) = (json!({ "port": 15675 }), json!({ "port": 61613 }));
+    let plain = json!({
+        "name": "amqp", "type": "ClusterIP", "access": "InsecurePlaintext",
+        "amqp": { "port": 5672 }, "webMqtt": web_mqtt, "stomp": stomp,
+    });
+    let expected = json!({
+        "management": { "port": 15672 }, "mqtt": { "port": 1883 }, "webMqtt": web_mqtt, "stomp": stomp,
+        "external": [plain],
+    });
+    assert_eq!(found["listeners"], expected);
+    assert_eq!(found["config"], json!({ "millrace.mqtt.prefetch": 20 }));
+
+    let tls = json!({ "secretName": "tls", "disableNonTLSListeners": true });
+    let found = spec(&[with_plugins(&plugins, "", tls)]);
+    assert_eq!(found["listeners"]["stomp"], stomp);
+    assert_eq!(found["listeners"]["external"], Value::Null);
+}
+
+#[test]
+fn a_plugins_protection_without_a_counterpart_stops_the_conversion() {
+    for config in [
+        "mqtt.listeners.tcp.default = 127.0.0.1:1883",
+        "mqtt.proxy_protocol = true",
+        "web_mqtt.ssl.ip = 10.0.0.1",
+        "web_mqtt.ssl.versions.1 = tlsv1.3",
+        "web_mqtt.tcp.listener = 10.0.0.1:15675",
+    ] {
+        let text = refusal(&[with_plugins(&["rabbitmq_web_mqtt"], config, Value::Null)]);
+        assert!(text.contains(config.split(' ').next().unwrap()), "{text}");
+    }
+}
+
+#[test]
+fn the_file_of_enabled_plugins_holds_with_and_without_a_configuration() {
+    let file = |name: &str, text: &str| -> Value {
+        serde_json::from_str(&rabbitmq_cluster::wrapped(Path::new(name), text).unwrap()).unwrap()
+    };
+    let list = file("etc/enabled_plugins", "[rabbitmq_mqtt].");
+    let conf = file("etc/rabbitmq.conf", "mqtt.vhost = iot");
+    assert_eq!(
+        spec(std::slice::from_ref(&list))["listeners"]["mqtt"]["port"],
+        1883
+    );
+    let both = spec(&[conf.clone(), list]);
+    assert_eq!(both["config"]["millrace.mqtt.vhost"], "iot");
+    assert_eq!(both["listeners"]["mqtt"]["port"], 1883);
+    assert!(left_out(&converted(&[conf])).contains("mqtt.vhost: its plugin is not"));
+    assert!(refusal(&[file("enabled_plugins", "[rabbitmq_mqtt")]).contains("one list of names"));
+}

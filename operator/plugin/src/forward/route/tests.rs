@@ -59,6 +59,14 @@ fn listeners_follow_the_spec() {
             certificates(true, true),
             "Kafka 9094 ca certificate, AMQP 5671 ca certificate, management 15671 ca, admin 9644 admin-ca",
         ),
+        (
+            json!({
+                "security": { "clientCertificates": {} },
+                "listeners": { "mqtt": { "port": 1883 }, "webStomp": { "port": 15674 } },
+            }),
+            certificates(true, true),
+            "Kafka 9094 ca certificate, AMQP 5671 ca certificate, mqtt 8883 ca certificate, web-stomp 15673 ca, admin 9644 admin-ca",
+        ),
     ];
     for (fields, certificates, expected) in cases {
         let found = listeners(&spec(fields), &certificates).unwrap();
