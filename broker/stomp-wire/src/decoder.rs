@@ -85,13 +85,13 @@ impl Decoder {
         self.begun.as_ref().map_or(0, |begun| begun.head_len)
     }
 
-    /// Whether the input is at the start of a frame that may publish.
-    pub fn is_before_publish(&self, input: &mut BytesMut) -> bool {
+    /// Whether the input is at the start of a SEND.
+    pub fn is_before_send(&self, input: &mut BytesMut) -> bool {
         if self.begun.is_some() {
             return false;
         }
         skip_heart_beats(input);
-        input.starts_with(b"SEND") || input.starts_with(b"COMMIT")
+        input.starts_with(b"SEND")
     }
 
     /// The next whole frame. Between calls the caller only appends to `input`.

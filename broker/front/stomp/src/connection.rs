@@ -285,7 +285,7 @@ impl Connection {
                 return Ok(Some(Held::SessionFull));
             }
             let input = &mut self.link.socket.input;
-            if self.session.is_short() && self.decoder.is_before_publish(input) {
+            if self.session.is_short() && self.decoder.is_before_send(input) {
                 self.session.block_if_short();
                 return Ok(Some(Held::Alarm));
             }
@@ -297,7 +297,9 @@ impl Connection {
             }
             if let Err(mut error) = self.carry_out(&frame).await {
                 error.receipt = error.receipt.or_else(|| header::receipt(&frame));
-                if error.is_fatal {
+                // A client may send its COMMIT before it reads the error. The rest of the transaction must not take effect.
+                let transaction = frame.header("transaction");
+                if error.is_fatal || transaction.is_some_and(|id| self.transactions.is_open(id)) {
                     return Err(error.into());
                 }
                 tracing::debug!(peer = %self.peer(), detail = ?error.detail, "STOMP frame refused");

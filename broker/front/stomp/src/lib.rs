@@ -87,3 +87,6 @@ pub fn serve(
         connection::run(accepted, front.clone(), config.clone())
     })
 }
+
+#[cfg(test)]
+mod tests;

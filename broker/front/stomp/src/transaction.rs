@@ -33,8 +33,12 @@ impl Transactions {
         }
     }
 
+    pub(crate) fn is_open(&self, id: &[u8]) -> bool {
+        self.open.iter().any(|open| *open.id == *id)
+    }
+
     pub(crate) fn begin(&mut self, front: &Front, id: &[u8]) -> Result<(), Error> {
-        if self.find(id).is_ok() {
+        if self.is_open(id) {
             let detail = format!(
                 "Transaction \"{}\" has begun already\n",
                 String::from_utf8_lossy(id)

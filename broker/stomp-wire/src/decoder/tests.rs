@@ -17,7 +17,7 @@ fn decode(version: Option<Version>, bytes: &[u8], step: usize) -> (Vec<Frame>, O
     for part in bytes.chunks(step) {
         input.extend_from_slice(part);
         loop {
-            decoder.is_before_publish(&mut input);
+            decoder.is_before_send(&mut input);
             match decoder.decode(&mut input) {
                 Ok(Some(frame)) => frames.push(frame),
                 Ok(None) => break,
@@ -94,13 +94,13 @@ fn a_malformed_frame_gets_its_reason() {
 }
 
 #[test]
-fn only_the_start_of_a_publish_is_reported() {
+fn only_the_start_of_a_send_is_reported() {
     let mut decoder = Decoder::new(LIMITS);
-    assert!(!decoder.is_before_publish(&mut "ACK\n".into()));
+    assert!(!decoder.is_before_send(&mut "ACK\n".into()));
     let mut input = BytesMut::from("\nSEND\n\nSEND");
-    assert!(decoder.is_before_publish(&mut input));
+    assert!(decoder.is_before_send(&mut input));
     assert_eq!(decoder.decode(&mut input), Ok(None));
-    assert!(!decoder.is_before_publish(&mut input));
+    assert!(!decoder.is_before_send(&mut input));
 }
 
 /// A short, deterministic sample of what `fuzz/` does for longer.

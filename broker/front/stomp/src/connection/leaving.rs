@@ -52,7 +52,11 @@ impl Connection {
 
     /// Also without a client, since the settlements of a commit wait among the replies. Nothing is delivered any more.
     async fn await_replies(&mut self) -> Result<(), Error> {
-        for subscription in self.subscriptions.values() {
+        if self.replies.open_len() == 0 {
+            return self.flush();
+        }
+        for (consumer, subscription) in &self.subscriptions {
+            self.session.cancel(*consumer);
             if let Some(number) = subscription.receipt {
                 self.replies.complete(number, true);
             }

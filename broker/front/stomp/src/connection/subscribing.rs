@@ -75,7 +75,7 @@ impl Connection {
         let subscribed = subscribed.await;
         if subscribed.is_err()
             && !before.queues.contains_key(&queue)
-            && let Err(error) = self.delete(&queue).await
+            && let Err(error) = self.delete(&queue, true).await
         {
             tracing::debug!(?queue, detail = ?error.detail, "the queue of a refused subscription is not deleted");
         }
@@ -98,7 +98,7 @@ impl Connection {
         let deletes = subscription.is_bound && subscription::is_durable(frame);
         self.session.cancel(consumer);
         if deletes {
-            self.delete(&queue.name).await?;
+            self.delete(&queue.name, false).await?;
         } else if queue.auto_delete {
             // A SUBSCRIBE that follows with the same name must get a new queue, not the one that goes.
             let deletion = await_deletion(&self.client, vec![queue]);
@@ -172,9 +172,9 @@ impl Connection {
         Ok(self.link.beside(&client.front, declaring).await??.name)
     }
 
-    async fn delete(&mut self, queue: &str) -> Result<(), Error> {
+    async fn delete(&mut self, queue: &str, if_empty: bool) -> Result<(), Error> {
         let (client, hosts) = (&self.client, self.session.caller());
-        let deletion = topology::queue::delete(client, &hosts, queue, false, false);
+        let deletion = topology::queue::delete(client, &hosts, queue, false, if_empty);
         let deletion = change(client, Outage::DeleteQueue, deletion);
         self.link.beside(&client.front, deletion).await?.map(drop)
     }
