@@ -18,6 +18,7 @@
 
 mod brokers;
 mod client;
+mod credit;
 mod faults;
 mod ledger;
 mod log;

@@ -17,8 +17,8 @@ use model::{BrokerId, ShardId};
 use tokio::net::TcpListener;
 
 use super::{
-    ChannelId, Config, ConsumeRequest, Consumer, Delivery, Event, Events, Message, Metrics, Notice,
-    Outcome, Parts, Queues, Session,
+    Ask, ChannelId, Config, ConsumeRequest, Consumer, Delivery, Event, Events, Message, Metrics,
+    Notice, Outcome, Parts, Queues, Session,
 };
 pub(super) use broker_queue_store::testing::{message, text, transient};
 
@@ -324,6 +324,51 @@ impl Client {
             timeout_ms: None,
         };
         self.session.consume(request).await.unwrap()
+    }
+
+    /// A request without prefetch.
+    pub(super) fn request(&self, queue: &Arc<Queue>, no_ack: bool) -> ConsumeRequest {
+        ConsumeRequest {
+            channel: self.channel,
+            queue: queue.clone(),
+            no_ack,
+            exclusive: false,
+            prefetch: 0,
+            priority: 0,
+            timeout_ms: None,
+        }
+    }
+
+    pub(super) async fn link(&mut self, queue: &Arc<Queue>, no_ack: bool) -> Consumer {
+        let attaching = self.session.attach_on_credit(self.request(queue, no_ack));
+        attaching.attached.await.unwrap();
+        attaching.consumer
+    }
+
+    /// Grants credit, and returns the [answer](Self::answer).
+    pub(super) async fn ask(
+        &mut self,
+        consumer: Consumer,
+        limit: u64,
+        ask: Ask,
+    ) -> (usize, u64, u64) {
+        self.session.grant(consumer, limit, ask);
+        self.session.flush();
+        self.answer().await
+    }
+
+    /// Of the next answer to a grant: the deliveries before it, its count, and the available messages.
+    pub(super) async fn answer(&mut self) -> (usize, u64, u64) {
+        self.hear(|client| !client.notices.is_empty()).await;
+        match self.notices.remove(0) {
+            (
+                before,
+                Notice::Credit {
+                    count, available, ..
+                },
+            ) => (before, count, available),
+            other => panic!("expected an answer, got {other:?}"),
+        }
     }
 
     pub(super) async fn hear(&mut self, enough: impl Fn(&Self) -> bool) {

@@ -2,6 +2,7 @@
 //! priorities, dead letters and quorum queues).
 #![allow(clippy::unwrap_used)]
 
+mod credit;
 mod disuse;
 mod groups;
 mod limits;

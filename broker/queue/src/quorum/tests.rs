@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used, clippy::indexing_slicing)]
 
 mod abandoned;
+mod annotated;
 mod backlog;
 mod dumped;
 mod held;

@@ -1,6 +1,12 @@
 //! What a session says that it holds, when a host has to be told.
 #![allow(clippy::unwrap_used, clippy::indexing_slicing)]
 
+mod credit;
+mod modifying;
+mod originals;
+mod refusals;
+mod streams;
+
 use machine::value::Table;
 use model::{BrokerId, ShardId};
 

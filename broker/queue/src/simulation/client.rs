@@ -10,14 +10,15 @@ use broker_runtime::process;
 use bytes::{BufMut, Bytes, BytesMut};
 use machine::metadata::image::Queue;
 
+use super::credit::Link;
 use super::ledger::{Client, Ledger, MessageId};
 use super::run::Run;
 use super::topology::{PUBLISHED, home_of, queues_of};
 use crate::links::Links;
 use crate::session;
 use crate::{
-    ChannelId, ConsumeRequest, Consumer, Delivery, Event, Events, Message, Outcome, Receipt,
-    Session,
+    ChannelId, ConsumeRequest, Consumer, Delivery, Event, Events, Message, Notice, Outcome,
+    Receipt, Session,
 };
 
 /// Consumers that a connection has at a time.
@@ -34,6 +35,8 @@ pub(super) struct Connection {
     /// With their queues; without those that were cancelled.
     consumers: BTreeMap<Consumer, Arc<Queue>>,
     cancelling: BTreeSet<Consumer>,
+    /// Those of the consumers that have link credit.
+    credits: BTreeMap<Consumer, Link>,
     held: Vec<(Receipt, MessageId)>,
     published: u64,
     /// Publishes without an outcome, by sequence number.
@@ -65,6 +68,7 @@ impl Connection {
             events,
             consumers: BTreeMap::new(),
             cancelling: BTreeSet::new(),
+            credits: BTreeMap::new(),
             held: Vec::new(),
             published: 0,
             open: BTreeMap::new(),
@@ -88,7 +92,9 @@ impl Connection {
             self.session.flush();
             step += 1;
         }
-        while !self.run.is_rough() && (!self.run.is_over() || self.awaits_cancel()) {
+        while !self.run.is_rough()
+            && (!self.run.is_over() || self.awaits_cancel() || self.awaits_answer())
+        {
             self.take_all().await;
         }
     }
@@ -100,6 +106,11 @@ impl Connection {
                 .consumers
                 .values()
                 .any(|queue| self.ledger.is_deleted(queue))
+    }
+
+    /// Each echo and each drain must be answered.
+    fn awaits_answer(&self) -> bool {
+        !self.run.is_broken() && self.credits.values().any(|link| link.is_asking)
     }
 
     /// As this client's broker knows them.
@@ -147,10 +158,14 @@ impl Connection {
             0
         };
         self.settle(self.held.len(), Some(Outcome::Ack));
+        self.grant();
         self.session.flush();
     }
 
     fn act(&mut self) {
+        if self.run.chance(400) {
+            self.grant();
+        }
         match self.run.roll(100) {
             0..42 => self.publish(),
             42..58 if self.consumers.len() < CONSUMERS_MAX => {
@@ -188,11 +203,13 @@ impl Connection {
                     let Some(queue) = self.consumers.get(&consumer).cloned() else {
                         return self.wrong(format!("{consumer:?} is cancelled and gets more"));
                     };
+                    self.check_link(consumer, |link| link.delivered(deliveries.len()));
                     for delivery in deliveries {
                         self.take(Some(consumer), &queue, &delivery);
                     }
                 }
                 Event::Cancelled { consumer, .. } => {
+                    self.credits.remove(&consumer);
                     // The loss of its home also cancels the consumers of a classic queue.
                     let may_end = |queue: Arc<Queue>| {
                         home_of(&queue).is_some() || self.ledger.is_deleted(&queue)
@@ -201,6 +218,19 @@ impl Connection {
                     if !self.cancelling.remove(&consumer) && !may_end {
                         self.wrong(format!("{consumer:?} is cancelled by nobody"));
                     }
+                }
+                Event::Notice {
+                    notice:
+                        Notice::Credit {
+                            consumer,
+                            count,
+                            drained,
+                            ..
+                        },
+                    ..
+                } => {
+                    self.run.count(if drained { "drained" } else { "echoed" });
+                    self.check_link(consumer, |link| link.answered(count, drained));
                 }
                 late @ (Event::TimedOut { .. } | Event::Notice { .. }) => {
                     self.wrong(format!("{late:?}"))
@@ -223,6 +253,16 @@ impl Connection {
         let ledger = &self.ledger;
         let message = ledger.delivered(self.client, consumer, queue, delivery);
         self.held.push((delivery.receipt, message));
+    }
+
+    fn check_link(
+        &mut self,
+        consumer: Consumer,
+        hear: impl FnOnce(&mut Link) -> Result<(), String>,
+    ) {
+        if let Some(Err(how)) = self.credits.get_mut(&consumer).map(hear) {
+            self.wrong(format!("{consumer:?} {how}"));
+        }
     }
 
     fn wrong(&self, how: String) {
@@ -253,7 +293,7 @@ impl Connection {
     }
 
     fn consume(&mut self, queue: Arc<Queue>) {
-        let attaching = self.session.attach(ConsumeRequest {
+        let request = ConsumeRequest {
             channel: self.channel,
             queue: queue.clone(),
             no_ack: false,
@@ -261,7 +301,14 @@ impl Connection {
             prefetch: u16::try_from(self.run.between(1, 10)).unwrap(),
             priority: 0,
             timeout_ms: None,
-        });
+        };
+        let attaching = if self.run.chance(350) {
+            let attaching = self.session.attach_on_credit(request);
+            self.credits.insert(attaching.consumer, Link::default());
+            attaching
+        } else {
+            self.session.attach(request)
+        };
         self.consumers.insert(attaching.consumer, queue);
         let beside = self.beside.clone();
         process::adopt(async move {
@@ -269,6 +316,12 @@ impl Connection {
                 beside.borrow_mut().failed = true;
             }
         });
+    }
+
+    fn grant(&mut self) {
+        for (consumer, link) in &mut self.credits {
+            link.grant(&self.run, &mut self.session, *consumer);
+        }
     }
 
     fn get(&mut self) {
@@ -315,6 +368,7 @@ impl Connection {
         self.channel = self.session.open_channel();
         self.consumers.clear();
         self.cancelling.clear();
+        self.credits.clear();
     }
 
     fn depart(&mut self) {

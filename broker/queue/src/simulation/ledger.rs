@@ -64,6 +64,8 @@ struct Message {
     /// Where it is in the shard, once somebody has seen it.
     position: Option<u64>,
     holder: Option<Client>,
+    /// Somebody has got it without the `redelivered` flag.
+    was_unflagged: bool,
     /// Times it was given back as failed, and given back at all.
     failed: u32,
     returned: u32,
@@ -274,6 +276,7 @@ impl Known {
             confirmed,
             position: None,
             holder: None,
+            was_unflagged: false,
             failed: 0,
             returned: 0,
             departures: self.departures,
@@ -311,11 +314,15 @@ impl Known {
         if seen.is_some_and(|seen| seen != position) {
             return Err(format!("is there twice, at {seen:?} and {position}"));
         }
+        let is_first_copy = !delivery.redelivered && !message.was_unflagged;
+        message.was_unflagged |= is_first_copy;
         let excused = |client: &Client| self.gone.contains(&client.broker);
         if excused(&client) || before.as_ref().is_some_and(excused) {
             return Ok(());
         }
-        if seen.is_some() && !delivery.redelivered {
+        // A remote consumer of a classic queue may see the one unflagged copy after its home has given it up.
+        let is_late = is_first_copy && home_of(queue).is_some_and(|home| home != client.broker);
+        if seen.is_some() && !delivery.redelivered && !is_late {
             return Err("comes again and does not say so".into());
         }
         if let Some(consumer) = consumer.filter(|_| !delivery.redelivered) {

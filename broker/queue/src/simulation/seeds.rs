@@ -87,6 +87,7 @@ fn no_seed_breaks_a_promise() {
         "deleted",
         "dead letters",
         "fed",
+        "drained",
         "delivered by a classic queue",
     ] {
         assert!(

@@ -14,7 +14,7 @@ use machine::value::{Table, Value};
 use super::*;
 use crate::moving::testing::{ALL, HOME, TARGET, THIRD, Trio, eventually};
 use crate::testing::{Client, message, text, transient};
-use crate::{Message, Outcome};
+use crate::{Ask, Message, Outcome};
 
 fn attempt<'a>(trio: &'a Trio, queue: &'a Arc<Queue>) -> Attempt<'a> {
     let QueueKind::Classic { home } = queue.kind else {
@@ -98,6 +98,26 @@ async fn consumers_on_every_broker_keep_what_they_hold_and_go_on() {
         assert!(consumer.cancelled.is_empty());
         let stats = consumer.session.stats(&queue).await.unwrap();
         assert_eq!((stats.ready, stats.unacked, stats.consumers), (0, 1, 1));
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn link_credit_goes_on_at_each_new_home() {
+    for at in ALL {
+        let (trio, queue, _) = filled().await;
+        let mut client = trio.brokers[at].client();
+        let link = client.link(&queue, false).await;
+        assert_eq!(client.ask(link, 2, Ask::Echo).await, (2, 2, 8));
+        for (to, limit) in [(TARGET, 4_u8), (THIRD, 7), (HOME, 9)] {
+            let switch = prepare(&trio, &queue, to).await;
+            client.session.grant(link, limit.into(), Ask::Drain);
+            client.session.flush();
+            trio.apply(&switch).await;
+            let expected = (limit.into(), limit.into(), (10 - limit).into());
+            assert_eq!(client.answer().await, expected);
+            trio.await_files_only_on(Some(to), &queue).await;
+        }
+        assert_eq!(client.bodies(9).await, numbers(0..9));
     }
 }
 

@@ -113,7 +113,7 @@ impl<'a> History<'a> {
     fn op(&mut self) -> Op {
         let dice = &mut self.dice;
         let consumer = 1 + u32::try_from(dice.below(3)).unwrap();
-        match dice.below(12) {
+        match dice.below(14) {
             0..5 => {
                 self.published += 1;
                 let body = "x".repeat(usize::try_from(dice.below(300)).unwrap());
@@ -136,11 +136,42 @@ impl<'a> History<'a> {
                 match consume(consumer, prefetch) {
                     Op::Consume(mut resume, call) => {
                         resume.timeout_ms = own_ms;
+                        resume.credit = dice.some(3).then(machine::queue::Credit::default);
                         Op::Consume(resume, call)
                     }
                     other => other,
                 }
             }
+            12 => Op::Grant {
+                consumer,
+                grant: machine::queue::Grant {
+                    serial: self.batches,
+                    limit: dice.below(12),
+                    ask: machine::queue::Ask::of_code(u8::try_from(dice.below(3)).unwrap())
+                        .unwrap(),
+                },
+            },
+            13 => Op::Modify {
+                consumer,
+                position: self.members[0]
+                    .shard
+                    .state
+                    .next
+                    .saturating_sub(dice.below(10)),
+                outcome: if dice.some(3) {
+                    Ends::Reject
+                } else {
+                    Ends::Fail
+                },
+                modification: Box::new(crate::protocol::Modification {
+                    annotations: vec![crate::protocol::EncodedAnnotation {
+                        name: format!("x-{}", dice.below(3)),
+                        value: Bytes::from_static(b"v"),
+                        header: Bytes::new(),
+                    }],
+                    retry_at_ms: dice.some(2).then(|| self.now_ms + 100),
+                }),
+            },
             6 => get(dice.below(100)),
             7 => Op::Cancel { consumer },
             8 => Op::Leave { consumer },
@@ -167,6 +198,7 @@ impl<'a> History<'a> {
             0 => Command::Adopt {
                 level: 4 + i16::from(self.dice.some(2)) + i16::from(self.dice.some(2)),
             },
+            11 if self.dice.some(4) => Command::Adopt { level: 10 },
             1 => Command::Remove { queue },
             2 | 3 => declare(queue, &mut self.dice),
             4..7 => Command::Tick,

@@ -6,6 +6,7 @@ use model::Offset;
 use model::batch::{Batch, Builder, Record};
 
 use super::*;
+use crate::message::Original;
 use crate::{Death, Deaths, Reason};
 
 const PLACE: Place = Place {
@@ -196,4 +197,43 @@ fn a_message_that_is_published_for_later_waits_in_the_log() {
     let record = stored(&message);
     assert_eq!(header(&record, DELIVER_AT), Some("1500"));
     assert_eq!(super::message(record, PLACE).delay_ms, None);
+}
+
+#[test]
+fn the_original_stays_until_a_kafka_application_edits_the_headers() {
+    let headers = vec![
+        ("a".into(), Value::I16(1)),
+        ("b".into(), "2".into()),
+        ("c".into(), Value::Void),
+    ];
+    let sent = Message {
+        original: Some(Original {
+            protocol: Original::AMQP_1_0,
+            metadata: Bytes::from_static(b"sections"),
+        }),
+        annotations: Some(Arc::new([("x-a".to_owned(), Bytes::new())].into())),
+        deaths: broker_queue_store::testing::with_everything().deaths,
+        delay_ms: Some(1),
+        ..published(Table(headers))
+    };
+    let mut retained = Builder::new(Offset(0));
+    push_retained(&mut retained, 1_000, &sent);
+    let retained = Batch::parse(&retained.build().unwrap()).unwrap();
+    for record in [stored(&sent), retained.records().next().unwrap().unwrap()] {
+        let read = message(record, PLACE);
+        assert_eq!(
+            (&read.original, &read.annotations),
+            (&sent.original, &sent.annotations)
+        );
+    }
+    let edits: [fn(&mut Record); 3] = [
+        |record| record.headers[0].1 = Some("changed".into()),
+        |record| drop(record.headers.remove(0)),
+        |record| record.headers.push(("new".into(), None)),
+    ];
+    for edit in edits {
+        let mut record = stored(&sent);
+        edit(&mut record);
+        assert!(!message(record, PLACE).has_protocol_metadata());
+    }
 }
