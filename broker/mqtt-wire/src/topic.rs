@@ -82,5 +82,17 @@ pub fn matches(pattern: &str, topic: &str) -> bool {
     levels.next().is_none()
 }
 
+/// The routing key of a topic, or the topic of a routing key. `/` and `.` change places, so no two topics share a key.
+pub fn swap(text: &str) -> String {
+    let swapped = |letter| match letter {
+        '/' => '.',
+        '.' => '/',
+        other => other,
+    };
+    let mut result = String::with_capacity(text.len());
+    result.extend(text.chars().map(swapped));
+    result
+}
+
 #[cfg(test)]
 mod tests;
