@@ -57,9 +57,9 @@ def event(event_id: object) -> bytes:
 
 
 class Broker:
-    def __init__(self, settings: dict[str, Any] | None = None, cgroup: Path | None = None) -> None:
+    def __init__(self, settings: dict[str, Any] | None = None, cgroup: Path | None = None, listeners: tuple[str, ...] = LISTENERS) -> None:
         self.folder, self.cgroup = tempfile.TemporaryDirectory(), cgroup
-        self.ports = {name: free_port() for name in LISTENERS}
+        self.ports = {name: free_port() for name in listeners}
         fixed = {
             "node.id": 0,
             "cluster.id": "combined",

@@ -1,25 +1,47 @@
 """Each entrance is open with exactly the rights of its effects, and closed to a user who has all rights but one of them."""
 
 import base64
+import contextlib
+import functools
 import http.client
 import itertools
 import json
+import os
 import re
+import tempfile
 import unittest
 import urllib.parse
 from pathlib import Path
 
 import pika
+import plugin_entrances
 from broker import PROMPT, Broker, Refused, event, send, until
 from confluent_kafka import Consumer, KafkaException, TopicPartition
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewPartitions, NewTopic
 from entrances import BY_TAG, ROWS, WITHOUT_EFFECT
+from plugin_entrances import NARROW
+from talks import ALL_LISTENERS, Amqp10, Mqtt, Provider, Stomp
 
 SOURCE = Path(__file__).parents[3] / "broker"
 LOGIN = {"Authorization": "Basic " + base64.b64encode(b"ann:secret").decode()}
 AUTHORIZER = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"}
 ACTIONS = ("configure", "write", "read")
+DENIED = r"^\(40[134]|AUTHORIZATION_FAILED|ACCESS_REFUSED|NOT_AUTHORIZED|amqp:unauthorized-access|Virtual host .* access denied"
+# The kinds of rights that are no ACLs.
+RABBITMQ = ("amqp", "key", "vhost")
+CLIENTS = {"mqtt": Mqtt, "amqp10": Amqp10, "stomp": Stomp}
 _scenes = itertools.count()
+_folder = tempfile.TemporaryDirectory()
+
+
+@functools.cache
+def provider():
+    return Provider(Path(_folder.name))
+
+
+def plugin_broker(has_acls):
+    settings = PROMPT | provider().settings | {"millrace.amqp.address.v1": "true", "millrace.mqtt.state.topic.partitions": 1}
+    return Broker(settings | (AUTHORIZER if has_acls else {}), listeners=ALL_LISTENERS)
 
 
 def sources(folder):
@@ -35,6 +57,47 @@ def routes(front):
                 yield f"{method.upper()} {'/policies' if path.startswith('/{vhost}') else ''}{path}"
 
 
+def found(pattern, *paths):
+    """The matches in some files and folders. A pattern that finds nothing is out of date."""
+    texts = [text for path in paths for text in ([(SOURCE / path).read_text()] if path.endswith(".rs") else sources(path))]
+    matches = [match for text in texts for match in re.findall(pattern, text, re.DOTALL)]
+    assert matches, f"{pattern} is not in {paths}"
+    return matches
+
+
+def variants(enum, path):
+    (body,) = found(rf"enum {enum}\b[^{{]*{{(.*?)\n}}", path)
+    return [f"{enum}::{name}" for name in re.findall(r"^    ([A-Z]\w*)", body, re.MULTILINE)]
+
+
+def path_of(segments):
+    """`"queues", queue` in a pattern of Rust is /queues/*."""
+    return "".join("/" + (segment.strip('"') if '"' in segment else "*") for segment in segments.split(", "))
+
+
+def plugin_entrances_in_source():
+    address, management, destination = "amqp10-wire/src/address.rs", "front/amqp10/src/management.rs", "stomp-wire/src/destination.rs"
+    constants = dict(found(r'const (\w+): &str = "([^"]*)"', management))
+    return {
+        "mqtt": found(r"const (\w+): u8 = 0x.0;", "mqtt-wire/src/header.rs") + variants("Source", "front/mqtt/src/subscriptions.rs"),
+        "amqp10": [
+            *found(r'"amqp:([a-z-]+):list"', "amqp10-wire/src/performative.rs", "amqp10-wire/src/sasl.rs"),
+            *variants("Address", address) + variants("Legacy", address),
+            *variants("Node", "front/amqp10/src/terminus.rs") + variants("Target", "front/amqp10/src/link.rs"),
+            *map(path_of, found(r'\n +\["", ([^\]]+)]', address)),
+            *(f"{method} {path_of(segments)}" for method, segments in found(r'\("([A-Z]+)", \["", ([^\]]+)]', management)),
+            *(f"{method} {constants[name]}" for method, name in found(r'\("([A-Z]+)", ([A-Z][A-Z_]+)\b', management)),
+        ],
+        "stomp": [
+            *found(r'b"([A-Z]+)" =>', "stomp-wire/src/frame.rs"),
+            *variants("Destination", destination),
+            *found(r'(?:rest_after\(|PREFIX: &str = )"(/[a-z/-]*[a-z])', destination),
+            *found(r'\.(?:header|flag)\("([a-z-]+)"\)', "front/stomp/src"),
+            *found(r'"(x-[a-z-]+)"', "front/stomp/src/subscription.rs"),
+        ],
+    }
+
+
 class Scene:
     """Fresh objects, and a user `ann` whose rights the anonymous user of Kafka and the registry shares."""
 
@@ -43,6 +106,7 @@ class Scene:
         self.names = {letter: f"{letter.lower()}{number}" for letter in "TUGQRFSXYLN"}
         self.names |= {"D": f"d{number}.dlq", "K": f"ledger.l{number}.1"}
         t, u, g, q, r, f, s, x, y, ledger, _, d, _ = self.names.values()
+        self.names |= {"M": f"m{number}", "C": f"c{number}"}
         self.grant(None)
         for topic in t, u, d:
             broker.topic(topic)
@@ -56,9 +120,17 @@ class Scene:
         channel.queue_bind(q, x, "k")
         channel.connection.close()
 
+    def bind_to_topics(self):
+        for queue, key in "QM", "QS", "SS":
+            self.management("POST", f"/api/bindings/%2F/e/amq.topic/q/{self.names[queue]}", {"routing_key": self.names[key]})
+
     def prepare(self, row):
         """Makes the objects that only some rows use."""
         broker, names, text = self.broker, self.names, repr(row.request)
+        if row.door in CLIENTS:
+            self.bind_to_topics()
+        if "{A}" in text:
+            names["A"] = provider().token("ann")
         if any(kind == "group" for kind, *_ in row.needs):
             self.kafka("commit")
         if "'share'" in text:
@@ -83,23 +155,34 @@ class Scene:
         def acl(kind, operation, name, is_deny=False):
             return {"resource": kind.removeprefix("own "), "name": self.names.get(name, name), "operation": operation, "is_deny": is_deny}
 
-        def permission(right):
-            kind, operation, name = right
-            action = operation if operation in ACTIONS else "configure"
-            return (action, re.escape(self.names.get(name, name))) if kind == "amqp" or not self.has_acls else (None, "")
+        def pattern(name):
+            name = self.names.get(name) or self.named(name)
+            return re.escape(name.removesuffix("...")) + (".*" if name.endswith("...") else "")
+
+        def patterns(of_keys):
+            """Any one permission is given as `read`, and denied as all three."""
+            listed = {action: [] for action in ACTIONS}
+            for kind, operation, name in [denied] if denied else rights or []:
+                if kind == "key" if of_keys else kind == "amqp" or not (self.has_acls or kind in RABBITMQ):
+                    for action in (ACTIONS if denied else ["read"]) if operation == "any" else [operation if operation in ACTIONS else "configure"]:
+                        listed[action].append(pattern(name))
+            if rights is None:
+                return {action: f"^(?!{names[0]}$)" if names else ".*" for action, names in listed.items()}
+            return {action: "^({})$".format("|".join(names)) for action, names in listed.items()}
 
         if rights is None:
             acls = [acl("topic", "all", "*"), acl("group", "all", "*"), acl("cluster", "alter_configs", "kafka-cluster")]
-            acls += [acl(*denied, is_deny=True)] if denied and denied[0] != "amqp" else []
-            action, name = permission(denied) if denied else (None, "")
-            patterns = {one: f"^(?!{name}$)" if one == action else ".*" for one in ACTIONS}
+            acls += [acl(*denied, is_deny=True)] if denied and denied[0] not in RABBITMQ else []
         else:
             # A page shows an object before its form changes it.
             seen = [acl(kind, operation, "*") for kind in ("topic", "group") for operation in ("describe", "describe_configs")]
-            acls = seen + [acl(*right) for right in rights if right[0] != "amqp"]
-            patterns = {one: "^({})$".format("|".join(name for action, name in map(permission, rights) if action == one)) for one in ACTIONS}
+            acls = seen + [acl(*right) for right in rights if right[0] not in RABBITMQ]
         acls = acls if self.has_acls else []
-        self.broker.admin("PUT", "users/ann", {"password": "secret", "grants": {"tags": ["management"], "acls": acls, "permissions": {"/": patterns}}})
+        grants, keys = {"tags": ["management"], "acls": acls}, patterns(True)
+        if not denied or denied[0] != "vhost":
+            grants["permissions"] = {"/": patterns(False)}
+            grants["topic_permissions"] = [{"vhost": "/", "exchange": "amq.topic", "write": keys["write"], "read": keys["read"]}]
+        self.broker.admin("PUT", "users/ann", {"password": "secret", "grants": grants})
         self.broker.admin("PUT", "users/ANONYMOUS", {"grants": {"acls": acls}})
 
     def named(self, value):
@@ -180,31 +263,59 @@ class Scene:
     def registry(self, method, path, body):
         self.broker.http("REGISTRY", method, path, body)
 
-    def refusal(self, row):
+    def talk(self, row, narrow, options):
+        # A talk that was refused may have left its session or its queue.
+        self.names |= {letter: f"{letter.lower()}{next(_scenes)}" for letter in "CN"}
+        self.grant(None) if NARROW in row.request else narrow()
+        with contextlib.closing(CLIENTS[row.door](self.broker, **options)) as client:
+            for step in row.request:
+                if step == NARROW:
+                    client.sync()
+                    narrow()
+                    client.sync()
+                else:
+                    method, arguments, named = self.named(step)
+                    getattr(client, method)(*arguments, **named)
+            client.sync()
+
+    def refusal(self, row, rights, denied=None, **options):
+        narrow = functools.partial(self.grant, rights, denied)
         try:
-            getattr(self, row.door)(*self.named(row.request))
+            if row.door in CLIENTS:
+                self.talk(row, narrow, options)
+            else:
+                narrow()
+                getattr(self, row.door)(*self.named(row.request))
         except Refused as refusal:
             return refusal
         return None
 
 
 class Entrances(unittest.TestCase):
-    def check(self, has_acls):
-        broker = Broker(PROMPT | (AUTHORIZER if has_acls else {}))
-        self.addCleanup(broker.close)
-        for row in ROWS:
-            with self.subTest(row.door, request=row.request):
+    def check_rows(self, broker, has_acls, rows, **options):
+        """ROW is a pattern for the requests to check."""
+        for row in (row for row in rows if re.search(os.environ.get("ROW", ""), repr(row.request))):
+            with self.subTest(row.door, request=row.request, has_acls=has_acls):
                 scene = Scene(broker, has_acls)
                 scene.prepare(row)
                 is_open = not has_acls and row.door in ("kafka", "registry")
                 needs = [right for right in row.needs if has_acls or not (is_open or right[0].startswith("own "))]
                 for right in sorted(needs):
-                    scene.grant(None, denied=right)
-                    refusal = scene.refusal(row)
-                    self.assertRegex(str(refusal), r"^\(40[134]|AUTHORIZATION_FAILED|ACCESS_REFUSED", f"without {right}")
-                scene.grant(needs)
-                self.assertIsNone(scene.refusal(row))
+                    self.assertRegex(str(scene.refusal(row, None, right, **options)), DENIED, f"without {right}")
+                self.assertIsNone(scene.refusal(row, needs, **options))
+
+    def check(self, has_acls):
+        broker = Broker(PROMPT | (AUTHORIZER if has_acls else {}))
+        self.addCleanup(broker.close)
+        self.check_rows(broker, has_acls, ROWS)
         self.check_tags(Scene(broker, has_acls))
+
+    def check_talks(self, rows, **options):
+        for has_acls in True, False:
+            # The other rows need the same rights with and without an authorizer.
+            chosen = [row for row in rows if has_acls or any(kind not in RABBITMQ for kind, *_ in row.needs)]
+            with contextlib.closing(plugin_broker(has_acls)) as broker:
+                self.check_rows(broker, has_acls, chosen, **options)
 
     def check_tags(self, scene):
         for page in BY_TAG["console"]:
@@ -220,6 +331,21 @@ class Entrances(unittest.TestCase):
     def test_without_an_authorizer(self):
         self.check(False)
 
+    def test_mqtt(self):
+        self.check_talks(plugin_entrances.MQTT)
+
+    def test_mqtt_over_websockets(self):
+        self.check_talks(plugin_entrances.MQTT, is_websocket=True)
+
+    def test_amqp10(self):
+        self.check_talks(plugin_entrances.AMQP10)
+
+    def test_stomp(self):
+        self.check_talks(plugin_entrances.STOMP)
+
+    def test_stomp_over_websockets(self):
+        self.check_talks(plugin_entrances.STOMP, is_websocket=True)
+
     def test_every_entrance_has_a_row(self):
         """The admin API goes by tags alone. Its table is broker/tests/it/security/http_routes.txt."""
         pages = (SOURCE / "front/console/src/page.rs").read_text()
@@ -227,9 +353,12 @@ class Entrances(unittest.TestCase):
             "console": re.findall(r'page\("([\w-]+)"[^()]*\)\s*\.post\(', pages),
             "management": [route for route in routes("management") if not route.startswith("GET")],
             "registry": list(routes("registry")),
-            "amqp": [name for folder in ("machine", "queue", "front/amqp") for text in sources(folder) for name in re.findall(r'"(x-[a-z-]+)"', text)],
+            "amqp": [name for folder in ("machine", "queue", "vhost", "front/amqp") for text in sources(folder) for name in re.findall(r'"(x-[a-z-]+)"', text)],
         }
-        for door, found in entrances.items():
+        for door, names in entrances.items():
             listed = {row.entrance for row in ROWS if row.door == door} | {*BY_TAG.get(door, []), *WITHOUT_EFFECT[door]}
-            self.assertGreater(len(found), 20, door)
-            self.assertEqual(set(found) - listed, set(), door)
+            self.assertGreater(len(names), 20, door)
+            self.assertEqual(set(names) - listed, set(), door)
+        for door, names in plugin_entrances_in_source().items():
+            listed = {name for row in plugin_entrances.ROWS if row.door == door for name in row.entrance.split(" + ")}
+            self.assertEqual(set(names), listed | {*plugin_entrances.WITHOUT_EFFECT[door]}, door)
