@@ -98,7 +98,7 @@ async fn ready(_visitor: Visitor, State(api): State<Api>) -> Response {
 
 async fn connection_limit(_visitor: Visitor, State(api): State<Api>) -> Response {
     let limit = api.front.config.connections_max;
-    if api.survey.node().await.connections < limit as u64 {
+    if api.survey.node().await.amqp_connections() < limit as u64 {
         return ok();
     }
     failed(
@@ -185,7 +185,11 @@ async fn port_listener(
     let port: u16 = port.parse().map_err(wrong)?;
     let image = api.image();
     let ports = listener::own(&api, &image).iter().map(|of| of.port);
-    let ports: Vec<u16> = ports.chain(api.ports.iter().copied()).collect();
+    let plugins = api.survey.listeners().iter().map(|of| of.address.port());
+    let ports: Vec<u16> = ports
+        .chain(api.ports.iter().copied())
+        .chain(plugins)
+        .collect();
     if ports.contains(&port) {
         return Ok(Json(json!({ "status": "ok", "port": port })).into_response());
     }
@@ -205,17 +209,14 @@ async fn protocol_listener(
         .collect();
     // Where this was asked.
     protocols.push("http");
-    // Names that RabbitMQ takes for the same.
-    let asked = match name.as_str() {
-        "amqp091" | "amqp0.9.1" | "amqp0-9-1" => "amqp",
-        "management" => "http",
-        name => name,
-    };
-    if protocols.contains(&asked) {
+    protocols.extend(api.survey.listeners().iter().map(|of| of.protocol.as_str()));
+    let is_missing = |asked: &&str| !protocols.contains(&listener::listed_name(asked).as_str());
+    let missing = Vec::from_iter(name.split(',').filter(is_missing));
+    if missing.is_empty() {
         return Json(json!({ "status": "ok", "protocol": name, "protocols": protocols }))
             .into_response();
     }
-    let details = json!({ "missing": name, "protocols": protocols });
+    let details = json!({ "missing": missing.join(","), "protocols": protocols });
     failed("No active listener", details)
 }
 

@@ -76,6 +76,7 @@ use tokio_util::sync::CancellationToken;
 use tower_service::Service as _;
 
 use failure::Failure;
+pub use listener::PluginListener;
 use login::Visitor;
 pub use server::Config;
 pub use survey::{Parts, Survey};

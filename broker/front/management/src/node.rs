@@ -1,6 +1,6 @@
 //! `/api/nodes`: the brokers, under names of the form that RabbitMQ's nodes have.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 
 use axum::extract::{Query, State};
 use axum::routing::get;
@@ -91,14 +91,7 @@ fn all(api: &Api, image: &Image, stats: &HashMap<BrokerId, NodeStats>) -> Vec<Va
             "proc_total": 1 << 20,
             "rates_mode": "basic",
             "partitions": [],
-            "enabled_plugins": [
-                "rabbitmq_federation",
-                "rabbitmq_federation_management",
-                "rabbitmq_management",
-                "rabbitmq_prometheus",
-                "rabbitmq_shovel",
-                "rabbitmq_shovel_management",
-            ],
+            "enabled_plugins": enabled_plugins(stats),
             "applications": [{
                 "name": "millrace",
                 "description": "Millrace",
@@ -113,11 +106,27 @@ fn all(api: &Api, image: &Image, stats: &HashMap<BrokerId, NodeStats>) -> Vec<Va
             "mem_calculation_strategy": "rss",
             "cluster_links": [],
             "connection_created": stats.connections_opened,
-            "connection_closed": stats.connections_opened.saturating_sub(stats.connections),
+            "connection_closed": stats.connections_closed(),
             "channel_created": stats.channels_opened,
             "channel_closed": stats.channels_opened.saturating_sub(stats.channels),
         });
         merge(shown, versions_and_churn)
     });
     shown.collect()
+}
+
+fn enabled_plugins(stats: &NodeStats) -> BTreeSet<String> {
+    let built_in = [
+        "rabbitmq_federation",
+        "rabbitmq_federation_management",
+        "rabbitmq_management",
+        "rabbitmq_prometheus",
+        "rabbitmq_shovel",
+        "rabbitmq_shovel_management",
+    ];
+    let served = stats
+        .listeners
+        .iter()
+        .map(super::PluginListener::plugin_name);
+    served.chain(built_in.map(str::to_owned)).collect()
 }

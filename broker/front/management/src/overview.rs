@@ -81,9 +81,11 @@ async fn overview(scope: Scope, State(api): State<Api>) -> Json<Value> {
     let totals: Totals = totals.sum();
     let exchanges: usize = vhosts().map(|vhost| vhost.exchanges.len()).sum();
     let queues: usize = vhosts().map(|vhost| vhost.queues.len()).sum();
+    let listeners = listener::all(&api, image, &nodes);
     let nodes = || nodes.values();
     let opened: u64 = nodes().map(|node| node.connections_opened).sum();
     let connections: u64 = nodes().map(|node| node.connections).sum();
+    let closed: u64 = nodes().map(|node| node.connections_closed()).sum();
     let channels_opened: u64 = nodes().map(|node| node.channels_opened).sum();
     let channels: u64 = nodes().map(|node| node.channels).sum();
     let ever = image.next_queue_id;
@@ -108,7 +110,7 @@ async fn overview(scope: Scope, State(api): State<Api>) -> Json<Value> {
         "exchange_types": exchange::types(),
         "default_queue_type": api.front.config.default_queue_type.as_deref().unwrap_or("classic"),
         "is_op_policy_updating_enabled": true,
-        "listeners": listener::all(&api, image),
+        "listeners": listeners,
         "contexts": [],
         "queue_totals": totals.messages(),
         "message_stats": totals.traffic(),
@@ -121,7 +123,7 @@ async fn overview(scope: Scope, State(api): State<Api>) -> Json<Value> {
         },
         "churn_rates": {
             "connection_created": opened,
-            "connection_closed": opened.saturating_sub(connections),
+            "connection_closed": closed,
             "channel_created": channels_opened,
             "channel_closed": channels_opened.saturating_sub(channels),
             "queue_declared": ever,

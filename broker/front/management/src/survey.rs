@@ -19,6 +19,7 @@ use model::BrokerId;
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
+use super::listener::PluginListener;
 use super::process;
 use super::publishes::{Meter, Publishes, Rows};
 use super::totals::Totals;
@@ -28,7 +29,7 @@ const ASK_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Cheap to clone.
 #[derive(Clone)]
-pub struct Survey(Arc<Parts>, Option<Arc<Meter>>);
+pub struct Survey(Arc<Parts>, Option<Arc<Meter>>, Arc<[PluginListener]>);
 
 /// What a broker looks at to answer.
 pub struct Parts {
@@ -62,8 +63,13 @@ pub(super) struct NodeStats {
     pub(super) disk_free_bytes_min: u64,
     /// Short of memory, of disk.
     pub(super) alarms: (bool, bool),
+    /// Of all protocols.
     pub(super) connections: u64,
+    /// Those of MQTT and STOMP among them.
+    pub(super) plugin_connections: u64,
+    /// Of AMQP.
     pub(super) connections_opened: u64,
+    pub(super) listeners: Vec<PluginListener>,
     pub(super) channels: u64,
     pub(super) channels_opened: u64,
     /// To log in, by protocol.
@@ -107,6 +113,15 @@ impl Hosted {
 }
 
 impl NodeStats {
+    pub(super) fn amqp_connections(&self) -> u64 {
+        self.connections.saturating_sub(self.plugin_connections)
+    }
+
+    pub(super) fn connections_closed(&self) -> u64 {
+        self.connections_opened
+            .saturating_sub(self.amqp_connections())
+    }
+
     /// The resources that the broker is short of, as RabbitMQ names them.
     pub(super) fn short_of(&self) -> impl Iterator<Item = &'static str> {
         let (memory, disk) = self.alarms;
@@ -118,9 +133,14 @@ impl NodeStats {
 impl Survey {
     /// Answers other brokers from now on.
     pub fn start(parts: Parts) -> Self {
+        Self::with_listeners(parts, Vec::new())
+    }
+
+    /// As [`Self::start`], for a broker that may have listeners for MQTT or STOMP.
+    pub fn with_listeners(parts: Parts, listeners: Vec<PluginListener>) -> Self {
         let mesh = parts.mesh.clone();
         let meter = Meter::start(parts.connections.publishes.clone());
-        let survey = Self(Arc::new(parts), meter);
+        let survey = Self(Arc::new(parts), meter, listeners.into());
         mesh.serve(Service::Survey, Arc::new(survey.clone()));
         survey
     }
@@ -169,6 +189,10 @@ impl Survey {
     /// Has a broker count attempts to log in from nothing again. `None` when it does not answer.
     pub(super) async fn forget_attempts(&self, broker: BrokerId) -> Option<()> {
         self.ask_one(broker, &Question::ForgetAttempts).await
+    }
+
+    pub(super) fn listeners(&self) -> &[PluginListener] {
+        &self.2
     }
 
     /// This broker's own queues.
@@ -236,7 +260,11 @@ impl Survey {
                 parts.queues.is_short_of_disk()
                     || disk_free_bytes < parts.queues.disk_free_bytes_min(),
             ),
-            connections: open(metrics.connections.get()),
+            connections: open(metrics.connections_of_all_protocols()),
+            plugin_connections: open(
+                metrics.mqtt_connections.get() + metrics.stomp_connections.get(),
+            ),
+            listeners: self.listeners().to_vec(),
             connections_opened: metrics.connections_opened.get(),
             channels: open(metrics.channels.get()),
             channels_opened: metrics.channels_opened.get(),

@@ -41,14 +41,17 @@ impl Fixture {
     async fn new() -> Self {
         let amqp = Amqp::new().await;
         amqp.register(BrokerId(0)).await;
-        let survey = Survey::start(Parts {
+        let parts = Parts {
             mesh: Mesh::alone(BrokerId(0)),
             queues: amqp.front.queues.clone(),
             figures: amqp.figures.clone(),
             connections: amqp.front.metrics.clone(),
             dir: PathBuf::from("/"),
             began: Instant::now(),
-        });
+        };
+        let (plugin, address) = (api::listener::Plugin::WebMqtt, ([127, 0, 0, 1], 15676));
+        let listeners = vec![(plugin, true, address.into()).into()];
+        let survey = Survey::with_listeners(parts, listeners);
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let base = format!("http://{}/api", listener.local_addr().unwrap());
         let stop = CancellationToken::new();

@@ -66,7 +66,7 @@ const OF_NODE: [Metric<NodeStats>; 17] = [
     counter(
         "connections_closed_total",
         "Total number of connections closed",
-        |of| of.connections_opened.saturating_sub(of.connections),
+        NodeStats::connections_closed,
     ),
     gauge("channels", "Channels currently open", |of| of.channels),
     counter(

@@ -66,3 +66,51 @@ async fn a_connection_is_shown_with_its_channels_and_consumers_and_closed_by_its
         .check("DELETE /connections/nobody", Value::Null, "404 Not Found")
         .await;
 }
+
+#[tokio::test]
+async fn every_protocol_is_shown_and_counted() {
+    let fixture = Fixture::new().await;
+    let _client = fixture.amqp.client().await;
+    let front = &fixture.amqp.front;
+    let mut device = front.tracking.list().await.remove(0);
+    device.protocol = Some("MQTT 5-0".to_owned());
+    let mut tracked = front.tracking.enter(device);
+    tracked.controls.close();
+    front.metrics.mqtt_connections.inc();
+
+    assert_eq!(
+        fixture.get("/connections?columns=protocol").await,
+        json!([{ "protocol": "AMQP 0-9-1" }, { "protocol": "MQTT 5-0" }])
+    );
+    let overview = fixture.get("/overview").await;
+    assert_eq!(overview["object_totals"]["connections"], 2);
+}
+
+#[tokio::test]
+async fn a_plugins_listener_is_listed_and_passes_the_health_checks() {
+    let fixture = Fixture::new().await;
+    let overview = fixture.get("/overview").await;
+    let last = overview["listeners"].as_array().unwrap().last().unwrap();
+    assert_eq!(
+        (&last["protocol"], &last["port"]),
+        (&json!("https/web-mqtt"), &json!(15676))
+    );
+    let plugins = &fixture.get("/nodes").await[0]["enabled_plugins"];
+    assert!(
+        plugins
+            .as_array()
+            .unwrap()
+            .contains(&json!("rabbitmq_web_mqtt")),
+        "{plugins}"
+    );
+    for (check, expected) in [
+        ("port-listener/15676", "200"),
+        ("protocol-listener/https%2Fweb-mqtt", "200"),
+        ("protocol-listener/management,Web_MQTT+tls", "200"),
+        ("protocol-listener/web-mqtt", "503 No active listener"),
+        ("protocol-listener/http,mqtts", "503 No active listener"),
+    ] {
+        let request = format!("GET /health/checks/{check}");
+        fixture.check(&request, Value::Null, expected).await;
+    }
+}
