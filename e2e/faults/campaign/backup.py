@@ -89,7 +89,7 @@ class Backup:
         old = self.stage.brokers
         (directory := old.directory / "restored").mkdir()
         new = Brokers(old.binary, directory, old.count)
-        new.configure()
+        new.configure(more_listeners=old.more_listeners)
         new.add_keys([*keys, *self.store.keys(), *self.store.keys("millrace.restore"),
                       f"millrace.restore.backup={LAST_POINT}", f"millrace.restore.brokers={new.count}"])
         if old.tls:

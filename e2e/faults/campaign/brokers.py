@@ -18,6 +18,7 @@ from environment import Environment, host
 from tls import Tls
 
 KAFKA, AMQP, ADMIN, PEER = 9092, 5672, 9644, 7644
+MQTT, STOMP = 1883, 61613
 USER, PASSWORD = "campaign", "campaign"
 START_S = 30
 # Every closed segment is read again so often.
@@ -116,7 +117,8 @@ class Brokers:
         # Who starts a broker must outlive it, and children are told of the end of a thread, too.
         self.guard = threading.Thread(target=self.keep_alive, daemon=True)
 
-    def configure(self, own_disks: bool = False) -> None:
+    def configure(self, own_disks: bool = False, more_listeners: tuple = ()) -> None:
+        self.more_listeners = more_listeners
         users = self.directory / "users"
         line = run(self.binary, "amqp-user", USER, input=PASSWORD + "\n").stdout
         users.write_text(line)
@@ -126,7 +128,7 @@ class Brokers:
             self.data(broker).mkdir(parents=True)
             if own_disks:
                 self.disks[broker] = Disk(self.directory / f"broker-{broker}.ext4", self.data(broker))
-            ports = (("KAFKA", KAFKA), ("AMQP", AMQP), ("ADMIN", ADMIN), ("PEER", PEER))
+            ports = (("KAFKA", KAFKA), ("AMQP", AMQP), ("ADMIN", ADMIN), ("PEER", PEER), *more_listeners)
             self.config(broker).write_text("\n".join([
                 f"node.id={broker}", f"cluster.id={cluster_id}", f"broker.rack=zone-{broker}",
                 "listeners=" + ",".join(f"{name}://{address}:{port}" for name, port in ports),

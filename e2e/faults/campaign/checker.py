@@ -172,6 +172,9 @@ class Checker:
     def on_count(self, queue, n, acquired, failed, answer):
         self.counts.delivered(queue, n, int(acquired), int(failed), answer, self.moment())
 
+    def on_overdraw(self, queue: str, worker: str) -> None:
+        self.found.add("a delivery came without link credit", f"{queue}: {worker}")
+
     def on_leave(self, queue):
         self.counts.left(queue, self.moment())
 

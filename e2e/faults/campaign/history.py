@@ -12,6 +12,7 @@
     take WORKER QUEUE N AGAIN            a message was given to a worker, for the first time (0) or again (1)
     count QUEUE N ACQUIRED FAILED ANSWER what that delivery of a quorum queue says of earlier ones (all, and the failed), and
                                          what the worker is about to say: ack, nack, or reject, which is a failure
+    overdraw QUEUE WORKER                a worker of AMQP 1.0 got more deliveries than it had granted credit for
     leave QUEUE                          the channel of a worker ends, with whatever it holds
     finish QUEUE N                       it is about to be acknowledged
     settle QUEUE N                       the broker has answered behind its acknowledgement: it is gone for good
@@ -22,7 +23,7 @@
     wipe QUEUE                           the broker of a classic queue has lost its disk
     copy QUEUE / revert QUEUE            that disk is about to be copied; the copy has replaced it
     salvage QUEUE LOST                   the queue was salvaged, and its report admits at most so many lost messages
-    use NAME EVENT ...                   an event of the mixed load: see outcomes.py
+    use NAME EVENT ...                   an event of the mixed load or of MQTT: see outcomes.py
     watch GRACE PATIENCE                 the limits of health.py and revival.py, in seconds
     served TIME SUBJECT...               these partitions, queues and uses have served a client since the last such event
     report TIME BROKER ROUTE SUBJECT=STATE...  the broker calls these subjects up or down

@@ -48,6 +48,11 @@ class Injector:
         self.admin = Admin(self.brokers, options.heal)
         rate = max(3, options.rate / 150)
         self.uses = uses.Uses(self.brokers, self.admin, self.history, rate, random.Random(self.dice.random())) if options.mixed else None
+        self.protocols = None
+        if options.protocols:
+            # Its libraries are installed only with this option.
+            from protocols import Protocols
+            self.protocols = Protocols(self.brokers, self.admin, self.history, rate, random.Random(self.dice.random()))
         self.watch = Watch(self.brokers, self.admin, self.history, self.served_at, [f"{TOPIC}-{p}" for p in range(PARTITIONS)],
                            [publisher.queue for publisher in faults.publishing])
         self.stage = Stage(faults, self.admin, self.watch)
@@ -60,11 +65,15 @@ class Injector:
 
     def served_at(self) -> dict[str, float]:
         partitions = {f"{TOPIC}-{p}": min(producer.last_ack[p] for producer in self.faults.producing) for p in range(PARTITIONS)}
-        return partitions | {publisher.queue: publisher.last_ack for publisher in self.faults.publishing} | (self.uses.served_at if self.uses else {})
+        queues = {publisher.queue: publisher.last_ack for publisher in self.faults.publishing}
+        return partitions | queues | (self.uses.served_at if self.uses else {}) | (self.protocols.served_at() if self.protocols else {})
 
     def start(self) -> None:
         if self.uses:
             self.uses.start()
+        if self.protocols:
+            self.protocols.start()
+        if self.uses or self.protocols:
             self.faults.shards.ids = [shard["id"] for shard in self.admin.get("shards") if shard["queues"]]
         if self.backup:
             self.backup.start()
@@ -113,19 +122,26 @@ class Injector:
     def finish(self) -> None:
         if self.backup:
             self.backup.finish()
-        if self.uses:
+        if self.uses or self.protocols:
             self.watch.stop()
+        if self.uses:
             self.uses.finish()
+        if self.protocols:
+            self.protocols.finish()
 
     def stop(self) -> None:
         self.watch.stop()
         if self.uses:
             self.uses.stop()
+        if self.protocols:
+            self.protocols.stop()
 
     def read_back(self) -> None:
         """The queues are drained by now."""
         if self.uses:
             self.uses.read_back()
+        if self.protocols:
+            self.protocols.read_back(self.brokers)
         self.watch.await_space("the-last-drain")
 
     def comparable_partitions(self) -> dict[str, list[int]]:

@@ -15,6 +15,7 @@ and read back. Fails when
 - a broker does not start by itself from what its death left, or does not find and mend what its disk changed,
 - a broker's health report disagrees with what the clients saw, or its disk use stays above the bound after a drain,
 - a use of --mixed has a wrong result, or a broker panics,
+- with --protocols: an MQTT session or a retained message is lost, QoS 2 delivers twice, or a delivery comes without link credit,
 - with --backup: nothing was tiered, the backup is damaged, or a cluster that is restored from it breaks one of those rules.
 
 Disks are also lost, restored from old copies and filled by a backlog. Brokers are removed and rebalanced, and topics and queues deleted."""
@@ -39,7 +40,7 @@ import faults
 import replicas
 import schedule
 from backup import BACKUP_KEYS, Store
-from brokers import START_S, Brokers, Failure, wait_for
+from brokers import MQTT, START_S, STOMP, Brokers, Failure, wait_for
 from history import History
 from injector import Injector, broker_keys
 from load import (DELIVERY_TIMEOUT_S, PARTITIONS, PRODUCERS, QUEUES, READERS, RETAINING, SEGMENT_S, TOPIC, TWINS, WORKED,
@@ -82,6 +83,8 @@ def restore(injector: Injector, history: History, a) -> list[str]:
                 uses = copy.copy(injector.uses)
                 uses.brokers, uses.admin = brokers, admin
                 uses.read_back()
+            if injector.protocols:
+                injector.protocols.read_back(brokers)
     except Failure as e:
         return [f"the restore: {e}"]
     return []
@@ -168,6 +171,7 @@ def arguments() -> argparse.Namespace:
     p.add_argument("--tls", action="store_true", help="TLS between the brokers and for all clients")
     p.add_argument("--overlap", type=float, default=0, metavar="SHARE", help="share of the faults that get a second one, from 0 to 1")
     p.add_argument("--mixed", action="store_true", help="adds transactions, a share group, retries, parked keys, a ledger, a stream and a fed queue")
+    p.add_argument("--protocols", action="store_true", help="adds clients of MQTT, AMQP 1.0 and STOMP")
     p.add_argument("--backup", action="store_true", help="backs up and tiers to an S3 server behind a faulty proxy, and checks a restore at the end")
     p.add_argument("--backlog-mib", type=int, default=192, help="size of the backlog that fills the disks")
     p.add_argument("--config", action="append", default=[], metavar="KEY=VALUE", help="a further key for all brokers")
@@ -193,7 +197,9 @@ def main() -> int:
     history = History(directory / "history")
     try:
         brokers.network.up()
-        brokers.configure(own_disks=any(name in (*faults.OF_DISKS, "backlog_fills_disks") for name in a.faults))
+        more_listeners = (("MQTTS", MQTT), ("STOMPS", STOMP)) if a.tls else (("MQTT", MQTT), ("STOMP", STOMP))
+        brokers.configure(own_disks=any(name in (*faults.OF_DISKS, "backlog_fills_disks") for name in a.faults),
+                          more_listeners=more_listeners if a.protocols else ())
         store = Store(brokers) if a.backup else None
         brokers.add_keys([*([*store.keys(), *BACKUP_KEYS] if store else []), *broker_keys(brokers, a)])
         if a.tls:

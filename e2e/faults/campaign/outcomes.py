@@ -1,4 +1,4 @@
-"""Judges each use of the mixed load by its own result. uses.py writes the events, as `use NAME EVENT ...`.
+"""Judges each use of the mixed load and of MQTT by its own result. uses.py and mqtt_clients.py write the events, as `use NAME EVENT ...`.
 
 Every use numbers its messages. `offer N` is written before a message is sent, and `stored N` after the brokers have acknowledged it."""
 
@@ -11,6 +11,7 @@ Wrong = tuple[str, object]
 COMPACTED_PARTITIONS = 3
 ATTEMPTS = 3
 KEYS = 20
+HOT_TOPICS = 5
 
 
 def is_poison(n: int) -> bool:
@@ -21,6 +22,11 @@ def is_poison(n: int) -> bool:
 def transaction_keys(n: int) -> tuple[str, str]:
     """A transaction writes these to every partition. The second key is soon written for the last time, perhaps by an abort."""
     return f"hot-{n % 5}", f"cold-{n // 3}"
+
+
+def retained_topic(n: int) -> str:
+    """Every other message replaces the value of a hot topic. The others have a topic each, so that no later one hides their loss."""
+    return f"retained/cold/{n}" if n % 2 else f"retained/hot/{n // 2 % HOT_TOPICS}"
 
 
 class Flow:
@@ -231,8 +237,85 @@ class Fed(Flow):
             self.found.append(("a record was added to the queue twice", n))
 
 
+class Session(Flow):
+    """A lasting MQTT session. `resend N` says that the publisher has lost its connection before the acknowledgement."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.resent: set[int] = set()
+        self.first_arrivals: list[int] = []
+
+    def on_resend(self, n: str) -> None:
+        self.resent.add(int(n))
+
+    def on_resume(self, is_present: str) -> None:
+        if is_present == "0":
+            self.found.append(("a lasting session was not present", f"after {len(self.finished)} messages"))
+
+    def on_rewind(self) -> None:
+        """The session must get every message from here on."""
+        self.finished, self.first_arrivals = set(), []
+
+    def on_done(self, n: str) -> None:
+        if int(n) not in self.finished:
+            self.first_arrivals.append(int(n))
+        super().on_done(n)
+
+    def wrong(self) -> Iterator[Wrong]:
+        yield from super().wrong()
+        sent_once = [n for n in self.first_arrivals if n in self.stored and n not in self.resent]
+        yield from (("messages are out of order", f"{n} behind {m}") for m, n in itertools.pairwise(sent_once) if n < m)
+
+
+class ExactSession(Session):
+    """QoS 2. Only a broker that fails between the queue's confirm and the PUBREC may cause a duplicate, and then the publisher resends."""
+
+    def on_done(self, n: str) -> None:
+        if int(n) in self.finished and int(n) not in self.resent:
+            self.found.append(("a message with QoS 2 came twice", n))
+        super().on_done(n)
+
+
+class Retained(Flow):
+    """`look` is written before a subscription. The last look subscribes to all topics, after the last restart."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        # The newest stored message of each topic: now, and at the last look.
+        self.newest: dict[str, int] = {}
+        self.due: dict[str, int] = {}
+        # The topics of which that look has got a retained message.
+        self.kept: set[str] = set()
+
+    def on_stored(self, n: str) -> None:
+        super().on_stored(n)
+        self.newest[retained_topic(int(n))] = int(n)
+
+    def on_look(self) -> None:
+        self.due, self.kept = dict(self.newest), set()
+
+    def on_has(self, topic: str, n: str, is_retained: str) -> None:
+        if topic != retained_topic(self.delivered(n)):
+            self.found.append(("a message has a wrong topic", f"{n}: {topic}"))
+        if is_retained == "1":
+            self.kept.add(topic)
+            # A message without an acknowledgement may be written after later ones.
+            if int(n) in self.stored and int(n) < self.due.get(topic, 0):
+                self.found.append(("a replaced message is retained", f"{topic}: {n}, not {self.due[topic]}"))
+
+    def unfinished(self) -> int:
+        return len(self.newest.keys() - self.kept)
+
+    def wrong(self) -> Iterator[Wrong]:
+        yield from self.found
+        yield from (("a retained message was lost", topic) for topic in sorted(self.newest.keys() - self.kept))
+        if not self.stored:
+            yield "nothing to judge", "no message was stored"
+
+
 USES: dict[str, type[Flow]] = {"compacted": Transactions, "shared": Shared, "retried": Retried, "parked-group": Parked,
                                "parked-queue": Parked, "ledgered": Ledgered, "streamed": Streamed, "fed": Fed}
+FLOWS = USES | {"mqtt-qos1": Session, "mqtt-qos2": ExactSession, "mqtt-away": Session, "mqtt-retained": Retained}
 
 
 class Outcomes:
@@ -241,7 +324,7 @@ class Outcomes:
 
     def take(self, use: str, event: str, *words: str) -> None:
         if use not in self.flows:
-            self.flows[use] = USES[use]()
+            self.flows[use] = FLOWS[use]()
         getattr(self.flows[use], f"on_{event}")(*words)
 
     def wrong(self) -> Iterator[tuple[str, str]]:

@@ -201,6 +201,40 @@ class MixedLoad(Case):
                 self.catches(rule, [f"use {use} {event}" for event in SOUND[use] + planted])
 
 
+def of(use, *events):
+    return [f"use {use} {event}" for event in events]
+
+
+class Protocols(Case):
+    STORED = ("offer 3", "stored 1", "stored 2")
+    # 2 and 12 have the same topic.
+    RETAINED = ("offer 22", "stored 1", "stored 2", "stored 12", "look")
+    COLD = "has retained/cold/1 1 1"
+
+    def test_a_session_keeps_its_messages_and_their_order(self):
+        self.accepts(of("mqtt-qos1", *self.STORED, "done 1", "resume 1", "done 1", "done 2"))
+        self.accepts(of("mqtt-qos1", *self.STORED, "resend 1", "done 2", "done 1"))
+        self.catches("never finished", of("mqtt-qos1", *self.STORED, "done 2"))
+        self.catches("out of order", of("mqtt-qos1", *self.STORED, "done 2", "done 1"))
+        self.catches("not present", of("mqtt-qos1", *self.STORED, "done 1", "done 2", "resume 0"))
+        self.catches("never finished", of("mqtt-away", *self.STORED, "done 1", "done 2", "rewind", "done 1"))
+
+    def test_qos_2_repeats_only_what_its_publisher_has_resent(self):
+        self.accepts(of("mqtt-qos2", *self.STORED, "resend 2", "done 1", "done 2", "done 2"))
+        self.catches("came twice", of("mqtt-qos2", *self.STORED, "resend 2", "done 1", "done 1", "done 2"))
+
+    def test_the_newest_acknowledged_message_is_retained(self):
+        for last in (12, 22):
+            self.accepts(of("mqtt-retained", *self.RETAINED, self.COLD, f"has retained/hot/1 {last} 1"))
+        self.catches("a replaced message", of("mqtt-retained", *self.RETAINED, self.COLD, "has retained/hot/1 2 1"))
+        self.catches("was lost", of("mqtt-retained", *self.RETAINED, self.COLD, "has retained/hot/1 12 0"))
+        self.catches("was lost", of("mqtt-retained", *self.RETAINED, self.COLD, "look", "has retained/hot/1 12 1"))
+        self.catches("wrong topic", of("mqtt-retained", *self.RETAINED, self.COLD, "has retained/hot/1 1 1"))
+
+    def test_a_delivery_needs_link_credit(self):
+        self.catches("without link credit", ["overdraw amqp10 worker"])
+
+
 class Restores(unittest.TestCase):
     BEFORE = ["send 0 2", "ack 0 0 1 0", "ack 0 0 2 1", "publish q 1", "confirm q 1", "publish q 2", "confirm q 2", "finish q 2", "settle q 2"]
     READ_BACK = ["final 0 0 0 1", "final 0 1 0 2", "deliver q 1"]

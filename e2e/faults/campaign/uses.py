@@ -54,10 +54,14 @@ class Repeating(threading.Thread):
                     print(time.strftime("%T"), self.name, repr(error), file=log)
                 self.ended.wait(0.2)
 
+    def broker(self) -> int:
+        """Each start of the client takes the next broker."""
+        return int(self.turn % self.brokers.count)
+
     @contextlib.contextmanager
     def channel(self) -> Iterator[Any]:
-        """A channel with confirms. Each start of the client takes the next broker."""
-        with pika.BlockingConnection(pika.URLParameters(self.brokers.amqp(self.turn % self.brokers.count))) as connection:
+        """A channel with confirms."""
+        with pika.BlockingConnection(pika.URLParameters(self.brokers.amqp(self.broker()))) as connection:
             channel = connection.channel()
             channel.confirm_delivery()
             channel.basic_qos(prefetch_count=20)

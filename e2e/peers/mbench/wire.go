@@ -127,7 +127,7 @@ func (w *wire) subscribe(filter string, qos byte, take func(message)) error {
 	w.put(subscribeKind<<4|2, text(be.AppendUint16(nil, w.nextID()), filter), []byte{qos})
 	answer, err := w.await(subAckKind, take)
 	if err == nil && answer[2] != qos {
-		err = fmt.Errorf("SUBACK has the code %#x for %s", answer[2], filter)
+		err = fmt.Errorf("SUBACK has the code %#x", answer[2])
 	}
 	return err
 }
