@@ -1,0 +1,11 @@
+<?xml version="1.0" encoding="UTF-8"?>
+<project xmlns="http://maven.apache.org/POM/4.0.0">
+  <modelVersion>4.0.0</modelVersion>
+  <groupId>suites</groupId>
+  <artifactId>amqp10-java</artifactId>
+  <version>1</version>
+  <packaging>pom</packaging>
+  <dependencies>
+    <dependency><groupId>com.rabbitmq.client</groupId><artifactId>amqp-client</artifactId><version>1.7.0</version></dependency>
+  </dependencies>
+</project>

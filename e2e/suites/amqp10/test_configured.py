@@ -1,0 +1,112 @@
+"""Alarms, idle timeouts, TLS and tokens. Each case starts a broker of its own."""
+
+import contextlib
+import os
+import shutil
+import ssl
+import subprocess
+
+import cluster
+import pytest
+import targets
+from amqp10 import CLOSE, FLOW
+from targets import HERE, HOST, START_DEADLINE_S, eventually
+from wire import ACCEPTED, message
+
+pytestmark = [pytest.mark.own, pytest.mark.slow]
+OFFSET = int(os.environ["PORT_OFFSET"]) + 10
+PORTS = {name: port + OFFSET for name, port in {"plaintext": 9092, "peer": 7644, "admin": 9644, "amqp": 5672, "amqps": 5671, "management": 15672}.items()}
+
+
+@contextlib.contextmanager
+def configured(folder, keys):
+    ports = {name: port for name, port in PORTS.items() if name != "amqps" or "ssl.keystore.location" in keys}
+    fixed = {
+        "node.id": 0,
+        "cluster.id": "configured",
+        "listeners": ",".join(f"{name.upper()}://{HOST}:{port}" for name, port in ports.items()),
+        "controller.quorum.voters": f"0@{HOST}:{ports['peer']}",
+        "log.dirs": folder / "data",
+        "millrace.amqp.guest.loopback": "true",
+    }
+    (folder / "broker.properties").write_text("".join(f"{key}={value}\n" for key, value in (fixed | keys).items()))
+    with subprocess.Popen([cluster.binary(), "broker", "--config", folder / "broker.properties"]) as broker:
+        try:
+            target = targets.Target(ports)
+            eventually(lambda: target.api("GET", "vhosts"), START_DEADLINE_S)
+            yield target, broker
+        finally:
+            broker.terminate()
+
+
+def opened(connection, *login, **options):
+    assert connection.log_in(*login, **options) == 0
+    connection.open(None)
+    return connection
+
+
+@pytest.fixture
+def credentials(tmp_path):
+    subprocess.run([HERE.parent / "credentials", tmp_path / "credentials"], check=True)
+    return tmp_path / "credentials"
+
+
+def test_an_alarm_stops_the_publishers_of_a_connection_and_not_its_consumers(tmp_path, dial):
+    with configured(tmp_path, {}) as (target, _):
+        session = opened(dial(target)).session()
+        session.manage("PUT", "/queues/q", {})
+        session.sender("/queues/q").fill([message(b"before")])
+    with configured(tmp_path, {"millrace.disk.free.limit.bytes": 2 * shutil.disk_usage(tmp_path).total}) as (target, _):
+        connection = opened(dial(target))
+        publishing, consuming = connection.session(), connection.session()
+        sender = publishing.sender("/queues/q")
+        connection.expect(FLOW, publishing.channel, where=lambda flow: flow.fields[1] == 0)
+        # A transfer may have been under way.
+        sender.send(message(b"late"))
+        assert consuming.receiver("/queues/q").take(1)[0].body == b"before"
+        assert consuming.manage("GET", "/queues/q")[0] == 200
+        assert [shown["state"] for shown in target.api("GET", "connections")] == ["blocked"]
+
+
+def test_a_silent_client_is_closed_and_a_stopping_broker_says_so(tmp_path, dial):
+    with configured(tmp_path, {"millrace.amqp.heartbeat.s": 2}) as (target, broker):
+        silent = opened(dial(target))
+        assert (silent.opened[4], silent.ending().what) == (1000, (CLOSE, "amqp:resource-limit-exceeded"))
+    with configured(tmp_path, {}) as (target, broker):
+        connection = opened(dial(target))
+        broker.terminate()
+        assert "shutdown" in connection.ending().description
+
+
+def test_a_certificate_is_a_login(tmp_path, dial, credentials):
+    keys = {"keystore.type": "PEM", "keystore.location": credentials / "server.pem", "truststore.type": "PEM", "truststore.location": credentials / "ca.crt"}
+    with configured(tmp_path, {f"ssl.{key}": value for key, value in keys.items()} | {"listener.name.amqps.ssl.client.auth": "requested"}) as (target, _):
+        user = "CN=Certified,O=Shop"
+        target.api("PUT", f"users/{user}", {"password_hash": "", "tags": ""})
+        target.permit("%2F", user)
+        context = ssl.create_default_context(cafile=credentials / "ca.crt")
+        context.load_cert_chain(credentials / "client.pem")
+        session = opened(dial(targets.Target({"amqp": PORTS["amqps"]}), tls=context), mechanism="EXTERNAL").session()
+        session.manage("PUT", "/queues/q", {})
+        body = os.urandom(1_000_000)
+        assert session.sender("/queues/q").publish(message(body, user_id=user.encode()))[0] == ACCEPTED
+        assert session.receiver("/queues/q").take(1)[0].body == body
+
+
+def test_a_renewed_token_outlives_the_first(tmp_path, dial, credentials):
+    def token(seconds, key="issuer"):
+        return subprocess.check_output([HERE.parent / "secured/token", str(seconds), key], env={**os.environ, "CREDENTIALS": str(credentials)})
+
+    provider = {"jwks.endpoint.url": (credentials / "jwks.json").as_uri(), "expected.issuer": "suite", "expected.audience": "brokers", "clock.skew.seconds": 0}
+    with configured(tmp_path, {f"sasl.oauthbearer.{key}": value for key, value in provider.items()}) as (target, _):
+        target.api("PUT", "users/app", {"password_hash": "", "tags": ""})
+        target.permit("%2F", "app")
+        eventually(lambda: dial(target).log_in("app", token(3600).decode()) == 0)
+        lasting, first = token(3600), token(8).decode()
+        renewed, expiring = (opened(dial(target), "app", first) for _ in range(2))
+        session = renewed.session()
+        assert session.manage("PUT", "/auth/tokens", lasting) == (204, None)
+        assert expiring.ending().description == "credential expired"
+        assert session.manage("PUT", "/queues/q", {})[0] == 201
+        session.manage("PUT", "/auth/tokens", token(3600, "forger"))
+        assert renewed.ending().what == (CLOSE, "amqp:unauthorized-access")
