@@ -214,6 +214,7 @@ pub(super) fn create_vhost(image: &mut Image, name: &str) -> bool {
     let vhost = Vhost {
         exchanges,
         first_queue_id: sources::first_queue_id(image),
+        created_at: sources::created_at(image),
         ..Vhost::default()
     };
     image.vhosts.insert(name.into(), Arc::new(vhost));

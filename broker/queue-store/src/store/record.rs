@@ -36,6 +36,10 @@ pub struct Unwritten {
     pub reference: Option<Reference>,
 }
 
+#[expect(
+    clippy::large_enum_variant,
+    reason = "nearly every entry is a message, and a box would cost each an allocation"
+)]
 pub enum Entry {
     /// With a reference it has no body.
     Message(Message, Option<Reference>),

@@ -19,6 +19,13 @@ pub(super) fn first_queue_id(image: &Image) -> u64 {
     }
 }
 
+pub(super) fn created_at(image: &Image) -> u64 {
+    match image.level >= VHOST_AGE_LEVEL {
+        true => image.index,
+        false => 0,
+    }
+}
+
 pub(in crate::metadata) fn is_unknown(first_queue_id: &u64) -> bool {
     *first_queue_id == 0
 }
