@@ -14,6 +14,7 @@ use broker_coordinator::OFFSETS_TOPIC;
 use broker_metadata::Unavailable;
 use kafka_wire::ErrorCode;
 use machine::metadata::command::{Assignment, Command, Refusal, Reply};
+use machine::metadata::{MQTT_RETAINED_TOPIC, MQTT_SESSIONS_TOPIC};
 use model::TopicId;
 use parking_lot::Mutex;
 use uuid::Uuid;
@@ -138,7 +139,9 @@ impl Creations {
 }
 
 /// Only their coordinators create these topics, with the partitions and configs that they need.
-const COORDINATORS_TOPICS: [&str; 3] = [
+const COORDINATORS_TOPICS: [&str; 5] = [
+    MQTT_SESSIONS_TOPIC,
+    MQTT_RETAINED_TOPIC,
     broker_txn::TOPIC,
     broker_share::TOPIC,
     machine::metadata::failure::STATE_TOPIC,
@@ -151,6 +154,17 @@ pub(super) fn creates_on_first_use(front: &Front) -> bool {
         &front.metadata.image(),
         "auto.create.topics.enable",
     ) != Some(false)
+}
+
+/// The MQTT front creates its topics compacted. Another number of partitions would lose their state.
+fn check_not_of_mqtt(name: &str) -> Result<(), Failure> {
+    if [MQTT_SESSIONS_TOPIC, MQTT_RETAINED_TOPIC].contains(&name) {
+        let message = format!(
+            "the brokers create and size the topic {name}; see the keys millrace.mqtt.state.topic.*"
+        );
+        return Err(Failure::new(ErrorCode::PolicyViolation, message));
+    }
+    Ok(())
 }
 
 /// Begins to create a topic that a client has asked for. Returns at once; false if the creation is under way already.

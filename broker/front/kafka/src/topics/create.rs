@@ -96,6 +96,7 @@ async fn create(
     validate_only: bool,
 ) -> Result<CreatableTopicResult, Failure> {
     super::check_name(&topic.name)?;
+    super::check_not_of_mqtt(&topic.name)?;
     let assignment = assignment(front, &topic)?;
     let (num_partitions, replication_factor) = counts(&assignment);
     let given = configs(&topic)?;

@@ -82,6 +82,7 @@ async fn grow(
             "This server does not host this topic-partition.",
         ));
     };
+    super::check_not_of_mqtt(&topic.name)?;
     if let Some(mirror) = front.metadata.image().links.mirror(topic.id) {
         let message = format!(
             "the topic is a mirror of the link {}, and has the partitions of its source; add them there, or promote the topic",
