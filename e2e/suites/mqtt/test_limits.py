@@ -10,6 +10,7 @@ from targets import eventually, fresh
 
 pytestmark = [pytest.mark.only("millrace"), pytest.mark.slow]
 LIMITS = {"connections.max": 8, "sessions.max": 3, "subscriptions.max": 3, "retained.max": 3, "retained.max.bytes": 3000, "packet.max.bytes": 100_000}
+LIMITS["state.topic.partitions"] = 1
 QUOTA_EXCEEDED = 0x97
 
 

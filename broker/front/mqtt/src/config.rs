@@ -8,6 +8,9 @@ use broker_coordinator::runtime::Options;
 /// A session with this expiry never ends.
 pub(crate) const FOR_EVER: u32 = u32::MAX;
 
+/// A retained message must fit a segment of its topic, and a frame between brokers.
+pub(crate) const RETAINED_PAYLOAD_BYTES_MAX: usize = 32 << 20;
+
 /// The largest packet that MQTT can describe.
 const PACKET_BYTES_MAX: usize = 268_435_455;
 
@@ -72,7 +75,7 @@ impl Config {
             ("segment.bytes", (64 << 20).to_string()),
             (
                 "max.message.bytes",
-                (self.packet_bytes_max + (2 << 20)).to_string(),
+                (RETAINED_PAYLOAD_BYTES_MAX + (8 << 20)).to_string(),
             ),
         ];
         Options {

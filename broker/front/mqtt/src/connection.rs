@@ -187,6 +187,9 @@ impl Connection {
                 Some(Packet::PingReq) => {
                     self.encoder.ping_resp(self.output.buffer());
                 }
+                Some(Packet::Disconnect(disconnect)) => {
+                    return Err(self.take_disconnect(&disconnect));
+                }
                 Some(rare) => {
                     Box::pin(self.take_rare(rare)).await?;
                     has_lease = false;
@@ -213,7 +216,6 @@ impl Connection {
                 timeout(limit, Box::pin(self.unsubscribe(&unsubscribe))).await?
             }
             Packet::Auth(auth) => Box::pin(self.renew_token(&auth)).await,
-            Packet::Disconnect(disconnect) => Err(self.take_disconnect(&disconnect)),
             _ => Ok(()),
         }
     }
@@ -375,11 +377,10 @@ impl Connection {
 
     fn check_deadlines(&mut self) -> Result<(), End> {
         let (now, front) = (Instant::now(), &self.client.front);
-        if let Some(error) = self
-            .pace
-            .too_slow(front)
-            .or_else(|| self.output.stalled(front.config.contents_stall))
-        {
+        if let Some(error) = self.pace.too_slow(front).or_else(|| {
+            self.output
+                .stalled(&front.config, self.mqtt.retained.is_short_of_memory())
+        }) {
             return Err(error.into());
         }
         if self.rests_at.take_if(|at| *at <= now).is_some() {

@@ -11,7 +11,7 @@ use std::sync::atomic::AtomicUsize;
 use std::sync::{Arc, Weak};
 
 use broker_queue::{ConsumeRequest, Delivery, Event};
-use broker_runtime::clock::wall_ms;
+
 use broker_vhost::Front;
 use machine::metadata::command::{Command, Reply};
 use machine::metadata::image::Queue;
@@ -215,9 +215,9 @@ impl Task {
                     Event::Cancelled { .. } => return,
                     _ => continue,
                 };
-                let now_ms = wall_ms();
+
                 for delivery in &deliveries {
-                    puts += self.spread(delivery, now_ms);
+                    puts += self.spread(delivery);
                     if puts >= PUTS_BEFORE_YIELD {
                         puts = 0;
                         tokio::task::yield_now().await;
@@ -228,11 +228,8 @@ impl Task {
     }
 
     /// Returns the number of inboxes that it has filled.
-    fn spread(&self, delivery: &Delivery, now_ms: i64) -> usize {
-        let fanned = Fanned::new(
-            Arrived::of(delivery, &self.exchange, now_ms),
-            &self.waiting_bytes,
-        );
+    fn spread(&self, delivery: &Delivery) -> usize {
+        let fanned = Fanned::new(Arrived::of(delivery, &self.exchange), &self.waiting_bytes);
         let total_max = self.front.queues.memory_bytes_max() / MEMORY_DIVISOR;
         let room = fanned.room(self.subscriber_bytes_max, total_max);
         let (mut puts, mut dropped) = (0, 0);

@@ -20,10 +20,11 @@ pub(crate) struct Inbound {
     first: u64,
     /// The ids of QoS 2 among those that wait.
     unconfirmed: BTreeSet<u16>,
-    /// The ids of QoS 2 that have had their PUBREC and no PUBREL.
+    /// The ids of QoS 2 that are confirmed and have had no PUBREL.
     received: BTreeSet<u16>,
     /// Whether `received` has changed since [`Self::mark_as_saved`].
     is_changed: bool,
+    is_silent: bool,
 }
 
 #[derive(Debug)]
@@ -88,9 +89,12 @@ impl Inbound {
     }
 
     pub(crate) fn confirm(&mut self, number: u64) {
-        if let Some(waiting) = self.get(number) {
-            waiting.is_decided = true;
-        }
+        let Some(waiting) = self.get(number) else {
+            return;
+        };
+        waiting.is_decided = true;
+        let Answer { packet_id, qos, .. } = waiting.answer;
+        self.is_changed |= qos == Qos::ExactlyOnce && self.received.insert(packet_id);
     }
 
     pub(crate) fn refuse(&mut self, number: u64, reason: Reason, text: &str) {
@@ -102,6 +106,11 @@ impl Inbound {
 
     /// The next acknowledgement that is due.
     pub(crate) fn next_answer(&mut self) -> Option<Answer> {
+        while self.is_silent && self.pop().is_some() {}
+        self.pop()
+    }
+
+    fn pop(&mut self) -> Option<Answer> {
         let Waiting {
             mut answer,
             is_repeat,
@@ -113,15 +122,13 @@ impl Inbound {
             answer.reason = Reason::UNSPECIFIED_ERROR;
         } else if answer.qos == Qos::ExactlyOnce && !is_repeat {
             self.unconfirmed.remove(&answer.packet_id);
-            self.is_changed |= !answer.reason.is_error() && self.received.insert(answer.packet_id);
         }
         Some(answer)
     }
 
     /// No acknowledgement may follow one that the client did not get.
     pub(crate) fn stop_answering(&mut self) {
-        self.first += self.waiting.len() as u64;
-        self.waiting.clear();
+        self.is_silent = true;
     }
 
     /// PUBREL. False if the id is unknown.

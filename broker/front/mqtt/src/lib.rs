@@ -21,6 +21,7 @@ mod names;
 mod outbound;
 mod remote;
 mod retained;
+mod scope;
 mod sessions;
 mod subscriptions;
 
@@ -57,6 +58,7 @@ pub struct Mqtt {
     front: Arc<Front>,
     metrics: Metrics,
     sessions: Sessions,
+    wills: Wills,
     retained: Arc<Retained>,
     fanouts: Fanouts,
 }
@@ -86,7 +88,8 @@ impl Mqtt {
             sent: metrics.wills_sent.clone(),
         };
         let mqtt = Arc::new(Self {
-            sessions: Sessions::start(&config, &front, (mesh.clone(), roster), wills),
+            sessions: Sessions::start(&config, &front, (mesh.clone(), roster), wills.clone()),
+            wills,
             retained,
             fanouts: Fanouts::default(),
             config,

@@ -1,30 +1,23 @@
 //! An MQTT message, to and from the stored form.
 //!
-//! The properties follow RabbitMQ's conversions. What they cannot hold is in the message's original:
-//!
-//! ```text
-//! flags (QoS, retain, has sender, has expiry) | sender: u64? | expires at, in ms: i64? | forwarded properties
-//! ```
+//! The properties follow RabbitMQ's conversions. What they cannot hold is in the message's original, as [`Metadata`].
 
 mod conversion;
+mod of_amqp10;
 #[cfg(test)]
 mod tests;
 
 use amqp_wire::{Properties, Value};
+use amqp10_wire::message::Sections;
 use broker_queue::Delivery;
 use broker_queue::message::Original;
 use broker_vhost::publish::Routed;
 use broker_vhost::publisher::{Converted, Publisher};
 use broker_vhost::topology::Client;
-use bytes::{Buf as _, BufMut as _, Bytes, BytesMut};
-use mqtt_wire::{Forwarded, Qos};
+use bytes::{Bytes, BytesMut};
+use mqtt_wire::{Metadata, Qos};
 
 use crate::names;
-
-const QOS: u8 = 3;
-const RETAIN: u8 = 4;
-const SENDER: u8 = 8;
-const EXPIRY: u8 = 16;
 
 /// A message between a publisher's packet and a subscriber's.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -77,13 +70,10 @@ impl Message {
         (client, publisher): (&Client, &mut Publisher),
         exchange: &str,
     ) -> Result<Routed, broker_vhost::Error> {
-        let expiry_s = self
-            .expires_at_ms
-            .and_then(|_| self.expiry_s(broker_runtime::clock::wall_ms()));
         let converted = Converted {
             exchange,
             routing_key: &names::swap(&self.topic),
-            properties: &conversion::properties(self, expiry_s),
+            properties: &conversion::properties(self, broker_runtime::clock::wall_ms),
             body: self.payload.clone(),
             original: self.original(),
         };
@@ -98,7 +88,7 @@ impl Message {
             && self.expires_at_ms.is_none()
             && self.forwarded.is_empty();
         (!is_plain).then(|| {
-            let mut metadata = BytesMut::with_capacity(17 + self.forwarded.len());
+            let mut metadata = BytesMut::new();
             self.put_metadata(&mut metadata);
             Original {
                 protocol: Original::MQTT,
@@ -108,40 +98,38 @@ impl Message {
     }
 
     pub(crate) fn put_metadata(&self, out: &mut BytesMut) {
-        let flag = |is_set: bool, flag: u8| if is_set { flag } else { 0 };
-        out.put_u8(
-            self.qos.number()
-                | flag(self.retain, RETAIN)
-                | flag(self.sender.is_some(), SENDER)
-                | flag(self.expires_at_ms.is_some(), EXPIRY),
-        );
-        if let Some(sender) = self.sender {
-            out.put_u64(sender);
+        let Self {
+            qos,
+            retain,
+            sender,
+            expires_at_ms,
+            ..
+        } = *self;
+        Metadata {
+            qos,
+            retain,
+            sender,
+            expires_at_ms,
+            forwarded: &self.forwarded,
         }
-        if let Some(at_ms) = self.expires_at_ms {
-            out.put_i64(at_ms);
-        }
-        out.put_slice(&self.forwarded);
+        .write(out);
     }
 
     /// A message without topic and payload. `None` if [`Self::put_metadata`] did not write `metadata`.
-    pub(crate) fn of_metadata(mut metadata: Bytes) -> Option<Self> {
-        let flags = metadata.try_get_u8().ok()?;
-        let sender = (flags & SENDER != 0)
-            .then(|| metadata.try_get_u64())
-            .transpose()
-            .ok()?;
-        let expires_at_ms = (flags & EXPIRY != 0)
-            .then(|| metadata.try_get_i64())
-            .transpose()
-            .ok()?;
-        Forwarded::is_valid(&metadata).then_some(())?;
-        Some(Self {
-            qos: Qos::from_number(flags & QOS)?,
-            retain: flags & RETAIN != 0,
+    pub(crate) fn of_metadata(metadata: &Bytes) -> Option<Self> {
+        let Metadata {
+            qos,
+            retain,
             sender,
             expires_at_ms,
-            forwarded: metadata,
+            forwarded,
+        } = Metadata::parse(metadata)?;
+        Some(Self {
+            qos,
+            retain,
+            sender,
+            expires_at_ms,
+            forwarded: metadata.slice_ref(forwarded),
             ..Self::default()
         })
     }
@@ -149,30 +137,39 @@ impl Message {
 
 impl Arrived {
     /// `exchange` is that of MQTT.
-    pub(crate) fn of(delivery: &Delivery, exchange: &str, now_ms: i64) -> Self {
+    pub(crate) fn of(delivery: &Delivery, exchange: &str) -> Self {
         let stored = delivery.message.unpack();
-        let original = stored.original.filter(|of| of.protocol == Original::MQTT);
+        let original = |protocol| {
+            Some(
+                &stored
+                    .original
+                    .as_ref()
+                    .filter(|of| of.protocol == protocol)?
+                    .metadata,
+            )
+        };
         let mut copied_to = Vec::new();
-        let mut message = original
-            .and_then(|of| Message::of_metadata(of.metadata))
+        let mut message = original(Original::MQTT)
+            .and_then(Message::of_metadata)
             .unwrap_or_else(|| {
-                let properties = Properties::parse(stored.properties).unwrap_or_default();
+                let properties = Properties::parse(stored.properties.clone()).unwrap_or_default();
                 if let Some(Value::Array(keys)) =
                     properties.headers.as_ref().and_then(|of| of.get("CC"))
                 {
                     copied_to.extend(keys.iter().filter_map(Value::as_text).map(names::swap));
                 }
-                let seconds = stored
-                    .expiration
-                    .map(|ms| u32::try_from(ms / 1_000).unwrap_or(u32::MAX));
+                let sections = original(Original::AMQP_1_0)
+                    .and_then(|of| Sections::parse_skeleton(of, &stored.body).ok());
                 Message {
                     qos: if stored.persistent {
                         Qos::AtLeastOnce
                     } else {
                         Qos::AtMostOnce
                     },
-                    expires_at_ms: Message::expiry(seconds, || now_ms),
-                    forwarded: conversion::forwarded(&properties),
+                    forwarded: match sections {
+                        Some(sections) => of_amqp10::forwarded(&sections, exchange),
+                        None => conversion::forwarded(&properties),
+                    },
                     ..Message::default()
                 }
             });

@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 
 use amqp_wire::ShortStr;
+pub(crate) use mqtt_wire::topic::swap;
 
 /// The limit of a topic, a filter and a queue's name, in bytes.
 pub(crate) const BYTES_MAX: usize = ShortStr::LEN_MAX;
@@ -11,18 +12,6 @@ const SESSION_PREFIX: &str = "mqtt-subscription-";
 
 /// The longest client id whose queue has a name.
 pub(crate) const CLIENT_ID_BYTES_MAX: usize = BYTES_MAX - SESSION_PREFIX.len() - "qos1".len();
-
-/// The routing key of a topic, or the topic of a routing key. `/` and `.` change places, so no two topics share a key.
-pub(crate) fn swap(text: &str) -> String {
-    let swapped = |letter| match letter {
-        '/' => '.',
-        '.' => '/',
-        other => other,
-    };
-    let mut result = String::with_capacity(text.len());
-    result.extend(text.chars().map(swapped));
-    result
-}
 
 /// It matches more than the filter does: a literal `*` is a wildcard, and topics with `$` are not special.
 pub(crate) fn binding_key(filter: &str) -> String {

@@ -44,6 +44,8 @@ pub(crate) struct Outbound<R> {
     /// Sent on an earlier connection, without a PUBREC. The queue may deliver them again.
     reserved: Vec<Stored>,
     released_marks: Vec<u64>,
+    /// Of the last messages that had their PUBREC on this connection. A shard that has lost the consumer delivers them again.
+    recent_marks: Vec<u64>,
     last_other_id: u16,
     is_changed: bool,
 }
@@ -69,7 +71,7 @@ pub(crate) struct Offer {
     pub(crate) qos: Qos,
     /// In the session's queue. `None` for a message from elsewhere.
     pub(crate) position: Option<u64>,
-    /// Needed for QoS 2 only.
+    /// 0 unless it has QoS 2 and comes from the queue of a lasting session.
     pub(crate) mark: u64,
 }
 
@@ -99,6 +101,7 @@ impl<R> Outbound<R> {
             flights: Vec::new(),
             reserved: Vec::new(),
             released_marks: saved.released_marks,
+            recent_marks: Vec::new(),
             last_other_id: QUEUE_IDS,
             is_changed: false,
         };
@@ -127,11 +130,8 @@ impl<R> Outbound<R> {
 
     pub(crate) fn decide(&mut self, offer: Offer) -> Decision {
         let is_exact = offer.qos == Qos::ExactlyOnce;
-        let mut marks = self.released_marks.iter();
-        if let Some(at) =
-            marks.position(|mark| is_exact && offer.position.is_some() && *mark == offer.mark)
-        {
-            self.released_marks.remove(at);
+        let mut marks = self.released_marks.iter().chain(&self.recent_marks);
+        if is_exact && marks.any(|mark| *mark == offer.mark) {
             return Decision::Skip;
         }
         if !self.has_room() {
@@ -199,6 +199,11 @@ impl<R> Outbound<R> {
         };
         self.is_changed |= flight.stage == Stage::AwaitsPubRec;
         flight.stage = Stage::AwaitsPubComp;
+        if flight.mark != 0 && flight.receipt.is_some() {
+            let excess = (self.recent_marks.len() + 1).saturating_sub(2 * usize::from(self.window));
+            self.recent_marks.drain(..excess);
+            self.recent_marks.push(flight.mark);
+        }
         (true, flight.receipt.take())
     }
 

@@ -4,6 +4,7 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use broker_coordinator::runtime::{Machine, Runtime};
+
 use broker_peer::{Encode as _, Json, Mesh, Service};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -22,7 +23,7 @@ pub(crate) enum Question {
         command: Box<sessions::Command>,
     },
     Retain {
-        vhost: Arc<str>,
+        scope: Arc<str>,
         writes: Vec<retained::Write>,
     },
     /// Closes connections of the broker that is asked. Answered when they have ended.
@@ -43,8 +44,8 @@ pub(crate) fn serve(mesh: &Mesh, mqtt: Weak<Mqtt>) {
                 Question::Session { key, command } => {
                     Json::encode(&mqtt.sessions.answer(&key, *command).await?)
                 }
-                Question::Retain { vhost, writes } => {
-                    Json::encode(&mqtt.retained.answer(&vhost, writes).await?)
+                Question::Retain { scope, writes } => {
+                    Json::encode(&mqtt.retained.answer(&scope, writes).await?)
                 }
                 Question::Evict { connections } => {
                     Json::encode(&mqtt.sessions.evict(&connections).await)

@@ -113,7 +113,7 @@ impl Retained {
             metadata: front.metadata.clone(),
             leaders,
             runtime: Runtime::start(
-                limits,
+                (limits, front.metadata.clone()),
                 config.retained_topic(),
                 front.metadata.clone(),
                 roster,
@@ -131,7 +131,7 @@ impl Retained {
     /// The caller sets the deadline.
     pub(crate) async fn write<'a>(
         &self,
-        vhost: &Arc<str>,
+        scope: &Arc<str>,
         messages: impl IntoIterator<Item = &'a Message>,
     ) -> Vec<Option<Full>> {
         let write = |message: &Message| Write {
@@ -147,19 +147,19 @@ impl Retained {
             false
         });
         let question = |writes| Question::Retain {
-            vhost: vhost.clone(),
+            scope: scope.clone(),
             writes,
         };
-        remote::ask(&self.runtime, &self.mesh, vhost, writes, question).await
+        remote::ask(&self.runtime, &self.mesh, scope, writes, question).await
     }
 
     /// For another broker. `None` if this one is not the coordinator.
     pub(crate) async fn answer(
         &self,
-        vhost: &Arc<str>,
+        scope: &Arc<str>,
         writes: Vec<Write>,
     ) -> Option<Vec<Option<Full>>> {
-        self.runtime.submit(vhost, writes).await.ok()
+        self.runtime.submit(scope, writes).await.ok()
     }
 
     /// Makes the index show every message that was acknowledged before the call. The caller sets the deadline.
@@ -173,9 +173,14 @@ impl Retained {
         self.catch_up().await;
     }
 
+    /// Whether a subscriber waits for memory to load a large message.
+    pub(crate) fn is_short_of_memory(&self) -> bool {
+        self.loaded_bytes.available_permits() == 0
+    }
+
     /// The next message of `search`.
-    pub(crate) fn next(&self, vhost: &str, search: &mut Search) -> Next {
-        self.index.read().next(vhost, search, wall_ms())
+    pub(crate) fn next(&self, scope: &str, search: &mut Search) -> Next {
+        self.index.read().next(scope, search, wall_ms())
     }
 
     /// `None` if the topic has a later message by now, which the subscriber gets live.

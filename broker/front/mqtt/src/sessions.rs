@@ -27,7 +27,7 @@ use tokio::time::timeout;
 use self::coordinator::{Coordinator, Settings};
 pub(crate) use self::residents::Resident;
 use self::residents::Residents;
-pub(crate) use self::state::{Command, Flights, Owner, Previous, Reply, Will, key};
+pub(crate) use self::state::{Command, Flights, Owner, Previous, Reply, key, split};
 pub(crate) use self::will::Wills;
 use crate::Config;
 use crate::remote::{self, Question};

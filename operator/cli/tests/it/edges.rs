@@ -236,6 +236,7 @@ const ARROWS: [(&str, &[&str]); 55] = [
         "broker-management",
         &[
             "amqp-wire",
+            "api",
             "broker-auth",
             "broker-config",
             "broker-metadata",
@@ -498,12 +499,14 @@ const ARROWS: [(&str, &[&str]); 55] = [
             "broker-runtime",
             "broker-vhost",
             "machine",
+            "mqtt-wire",
         ],
     ),
     (
         "broker-mqtt",
         &[
             "amqp-wire",
+            "amqp10-wire",
             "broker-auth",
             "broker-config",
             "broker-coordinator",

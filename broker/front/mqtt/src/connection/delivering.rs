@@ -16,10 +16,10 @@ use tokio::time::timeout;
 use super::end::violation;
 use super::{Connection, End};
 use crate::message::{Arrived, Message};
-use crate::names;
 use crate::outbound::{Decision, Offer};
 use crate::retained::{Next, Search};
 use crate::subscriptions::{Source, Subscription, Terms};
+use crate::{names, sessions};
 
 /// A message that has left its queue in time is still sent for so long after its expiry. Expiries count whole seconds.
 const EXPIRY_GRACE_MS: i64 = 1_000;
@@ -117,7 +117,7 @@ impl Connection {
             let found = match self
                 .mqtt
                 .retained
-                .next(&self.client.vhost, &mut replay.search)
+                .next(sessions::split(&self.key).0, &mut replay.search)
             {
                 Next::Found(found) => found,
                 Next::Later => {
@@ -173,7 +173,7 @@ impl Connection {
                 link.pending.pop_front();
                 continue;
             };
-            let arrived = Arrived::of(delivery, &self.mqtt.config.exchange, now_ms);
+            let arrived = Arrived::of(delivery, &self.mqtt.config.exchange);
             let (terms, position) = match &consuming.shared {
                 None => (
                     self.subscriptions.terms(&arrived, Source::SessionQueue),
@@ -292,7 +292,8 @@ impl Connection {
             return Fate::TooLarge;
         }
         head.write(version, payload.len(), self.output.buffer());
-        self.output.push_payload(payload, delivery);
+        self.output
+            .push_payload(payload, delivery, terms.retain && delivery.is_none());
         self.aliases.sent(topic, alias);
         sent.count(packet_id == 0, dup);
         if packet_id == 0 {

@@ -5,18 +5,24 @@
 
 use std::time::Duration;
 
+use broker_vhost::access::Resource;
 use broker_vhost::leaving::{GIVE_UP_TIMEOUT, give_up_queues};
 use broker_vhost::topology;
+use machine::access::Action;
 use mqtt_wire::{ConnAck, Disconnect, Reason};
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
+use super::end::violation;
 use super::resuming::Refusal;
 use super::{Connection, End};
 use crate::sessions::Command;
 
 /// How long a connection that ends waits for the confirms of its publishes, and for each later step.
 const STEP_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// How long it waits for its last retained messages to be stored. The first of a cluster creates their topic.
+const HELD_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// A stopping broker closes about so many connections in a second, and all within [`DRAIN_MAX`].
 const DRAINED_PER_SECOND: u64 = 2_000;
@@ -50,7 +56,15 @@ impl Connection {
     }
 
     pub(super) async fn leave(mut self: Box<Self>, end: End, stop: &CancellationToken) {
+        let end = match timeout(STEP_TIMEOUT, Box::pin(self.take_last_input(&end))).await {
+            Ok(Some(left)) => left,
+            _ => end,
+        };
         self.report(&end);
+        let _is_released = matches!(
+            timeout(HELD_TIMEOUT, Box::pin(self.release_held())).await,
+            Ok(Ok(()))
+        );
         let _in_time = timeout(STEP_TIMEOUT, Box::pin(self.finish_publishes()))
             .await
             .is_ok();
@@ -95,23 +109,14 @@ impl Connection {
         refusal: Refusal,
         stop: &CancellationToken,
     ) {
-        let Refusal {
-            violation,
-            expiry_s,
-        } = refusal;
+        let Refusal { violation, undo } = refusal;
         tracing::info!(client_id = ?self.client_id, reason = ?violation.text, "MQTT connection refused");
         self.encoder.conn_ack(
             &ConnAck::refusal(violation.reason, &violation.text),
             self.output.buffer(),
         );
-        let (connection, output) = (self.number, self.output.take_last());
-        let command = expiry_s.map(|expiry_s| Command::Disconnect {
-            connection,
-            expiry_s,
-            sends_will: false,
-            flights: None,
-        });
-        self.close(output, command, stop).await;
+        let output = self.output.take_last();
+        self.close(output, undo, stop).await;
     }
 
     fn report(&self, end: &End) {
@@ -130,11 +135,31 @@ impl Connection {
         }
     }
 
+    /// The client's DISCONNECT, if it has arrived before a takeover or a failed write. Its will must not be sent then.
+    async fn take_last_input(&mut self, end: &End) -> Option<End> {
+        match end {
+            End::Lost(_) => {}
+            End::Refused(violation)
+                if [Reason::SESSION_TAKEN_OVER, Reason::SERVER_SHUTTING_DOWN]
+                    .contains(&violation.reason) => {}
+            _ => return None,
+        }
+        self.revocation.check(&self.client).await.ok()?;
+        let _is_open = self.read().is_ok();
+        self.take_input()
+            .await
+            .err()
+            .filter(|end| matches!(end, End::Left { .. }))
+    }
+
     /// A publish of QoS 2 that is confirmed now is not published again when the client resends it.
     async fn finish_publishes(&mut self) {
-        let _is_released = self.release_held().await.is_ok();
         self.flush();
-        while self.answer_publishes().is_ok() && !self.inbound.is_empty() {
+        loop {
+            let _is_answered = self.answer_publishes().is_ok();
+            if self.inbound.is_empty() {
+                return;
+            }
             let events = self.link().events.recv().await;
             let _is_consuming = self.take_events(events).is_ok();
         }
@@ -160,12 +185,15 @@ impl Connection {
         if expiry_s > 0 && expiry_s == self.expiry_s {
             return Ok(());
         }
+        self.client
+            .may(Action::Configure, Resource::Queue(&queue.name))
+            .map_err(violation)?;
         // The queue is no longer this connection's if the session was taken from it.
         self.save(None, None).await?;
         match expiry_s {
             0 => Ok(topology::queue::delete_now(&self.client, &queue)
                 .await
-                .map_err(super::end::violation)?),
+                .map_err(violation)?),
             _ => Ok(self.set_expiry(&queue, expiry_s).await?),
         }
     }

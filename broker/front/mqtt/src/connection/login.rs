@@ -26,7 +26,7 @@ use crate::inbound::Inbound;
 use crate::outbound::{Outbound, Saved};
 use crate::sessions::{self, Resident};
 use crate::subscriptions::Subscriptions;
-use crate::{Mqtt, names};
+use crate::{Mqtt, names, scope};
 
 /// The limit of a CONNECT.
 const CONNECT_BYTES_MAX: usize = 64 << 10;
@@ -108,7 +108,7 @@ pub(super) async fn open(
     };
     let mut connection = Box::new(Connection {
         mqtt: mqtt.clone(),
-        key: sessions::key(&client.vhost, &client_id),
+        key: sessions::key(&scope::of(&client), &client_id),
         number: owner.connection,
         expiry_s,
         renews_token: connect.auth_method.is_some(),

@@ -3,7 +3,6 @@
 //! A large payload is not copied whole. It goes out piece by piece, so that many subscribers share its memory.
 
 use std::io;
-use std::time::Duration;
 
 use broker_net::socket::Socket;
 use broker_queue::Delivery;
@@ -29,6 +28,8 @@ struct Large {
     _delivery: Option<Delivery>,
     after: BytesMut,
     moved_at: Instant,
+    /// Set for a retained message.
+    loaded_at: Option<Instant>,
 }
 
 impl Output {
@@ -39,7 +40,12 @@ impl Output {
             .map_or(&mut self.head, |large| &mut large.after)
     }
 
-    pub(super) fn push_payload(&mut self, payload: &Bytes, delivery: Option<&Delivery>) {
+    pub(super) fn push_payload(
+        &mut self,
+        payload: &Bytes,
+        delivery: Option<&Delivery>,
+        is_retained: bool,
+    ) {
         if payload.len() <= MESSAGES_BYTES_MAX || self.large.is_some() {
             return self.buffer().extend_from_slice(payload);
         }
@@ -48,6 +54,7 @@ impl Output {
             _delivery: delivery.cloned(),
             after: BytesMut::new(),
             moved_at: Instant::now(),
+            loaded_at: is_retained.then(Instant::now),
         };
         self.large = Some(Box::new(large));
     }
@@ -93,13 +100,22 @@ impl Output {
         }
     }
 
-    /// A large payload may hold memory that other subscribers wait for.
-    pub(super) fn stalled(&self, patience: Duration) -> Option<io::Error> {
-        let is_late = self.large.as_ref()?.moved_at.elapsed() > patience;
+    /// A large payload holds memory. `is_wanted` is whether other subscribers wait for the memory of retained messages.
+    pub(super) fn stalled(
+        &self,
+        config: &broker_vhost::Config,
+        is_wanted: bool,
+    ) -> Option<io::Error> {
+        let large = self.large.as_ref()?;
+        let delays_others = is_wanted
+            && large
+                .loaded_at
+                .is_some_and(|at| at.elapsed() > config.full_stall);
+        let is_late = delays_others || large.moved_at.elapsed() > config.contents_stall;
         is_late.then(|| {
             io::Error::new(
                 io::ErrorKind::TimedOut,
-                "the client stopped reading in the middle of a message",
+                "the client reads a large message too slowly",
             )
         })
     }

@@ -9,7 +9,9 @@ use tokio::time::{Instant, timeout};
 
 use super::end::violation;
 use super::{Connection, End, REST_AFTER};
+use crate::config::RETAINED_PAYLOAD_BYTES_MAX;
 use crate::message::Message;
+use crate::sessions;
 
 /// A publish that is retained before it is routed, or comes behind such a one.
 pub(super) struct Held {
@@ -29,6 +31,10 @@ impl Connection {
     }
 
     pub(super) fn publish(&mut self, publish: Publish) -> Result<(), End> {
+        if publish.retain && publish.payload.len() > RETAINED_PAYLOAD_BYTES_MAX {
+            let text = format!("a retained message has at most {RETAINED_PAYLOAD_BYTES_MAX} bytes");
+            return Err(End::refused(Reason::PACKET_TOO_LARGE, text));
+        }
         let message = Message {
             topic: self
                 .aliases
@@ -75,7 +81,8 @@ impl Connection {
             .map(|held| &held.message)
             .filter(|message| message.retain)
             .collect();
-        let writing = self.mqtt.retained.write(&self.client.vhost, retained);
+        let scope = sessions::split(&self.key).0.into();
+        let writing = self.mqtt.retained.write(&scope, retained);
         let mut refusals = timeout(self.client.front.config.operation_timeout, writing)
             .await?
             .into_iter();

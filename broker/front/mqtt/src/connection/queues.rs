@@ -260,6 +260,10 @@ impl Connection {
                 arguments.set(EXPIRES, Value::I64(ms));
             }
         }
+        if expiry_s.is_some() && *name == names::session_queue(&self.client_id) {
+            // The consumer of a dead broker must give its messages back before the next one gets later ones.
+            arguments.set("x-single-active-consumer", Value::Bool(true));
+        }
         let declare = Declare {
             queue: name.into(),
             durable: expiry_s.is_some(),

@@ -1,9 +1,11 @@
 //! Takes the session at CONNECT: begins a new one, or goes on with its queue, its subscriptions and its exchanges of QoS 2.
 
-use broker_auth::{Author, Proof};
+use std::collections::BTreeSet;
+
 use broker_vhost::access::Resource;
 use broker_vhost::outage::Outage;
-use broker_vhost::publisher::Publisher;
+use machine::metadata::image::Queue;
+
 use broker_vhost::topology;
 use machine::access::Action;
 use mqtt_wire::{AckKind, Connect, Reason, Violation};
@@ -15,14 +17,14 @@ use super::{Connection, End, login};
 use crate::inbound::Inbound;
 use crate::names;
 use crate::outbound::Outbound;
-use crate::sessions::{Command, Flights, Owner, Previous, Reply, Will};
+use crate::sessions::{Command, Flights, Owner, Previous, Reply};
 use crate::subscriptions::{Subscription, Subscriptions};
 
 /// A CONNECT that has failed after the login.
 pub(super) struct Refusal {
     pub(super) violation: Violation,
     /// What the coordinator is told, if it may have made this connection the owner.
-    pub(super) expiry_s: Option<u32>,
+    pub(super) undo: Option<Command>,
 }
 
 impl Connection {
@@ -33,11 +35,8 @@ impl Connection {
         owner: Owner,
         stop: &CancellationToken,
     ) -> Result<(), Refusal> {
-        let (limit, mut expiry_s) = (self.client.front.config.operation_timeout, None);
-        let taking = Box::pin(timeout(
-            limit,
-            self.take_session(connect, owner, &mut expiry_s),
-        ));
+        let (limit, mut undo) = (self.client.front.config.operation_timeout, None);
+        let taking = Box::pin(timeout(limit, self.take_session(connect, owner, &mut undo)));
         let mut violation = match stop.run_until_cancelled(taking).await {
             Some(Ok(Ok(()))) => return Ok(()),
             Some(Ok(Err(End::Refused(violation)))) => violation,
@@ -49,18 +48,15 @@ impl Connection {
         if ![Reason::NOT_AUTHORIZED, Reason::QUOTA_EXCEEDED].contains(&violation.reason) {
             violation.reason = Reason::SERVER_UNAVAILABLE;
         }
-        Err(Refusal {
-            violation,
-            expiry_s,
-        })
+        Err(Refusal { violation, undo })
     }
 
-    /// `fallback_s` is the expiry with which the session is left if this fails.
+    /// `undo` is the command that gives the session up if this fails.
     async fn take_session(
         &mut self,
         connect: &Connect,
         owner: Owner,
-        fallback_s: &mut Option<u32>,
+        undo: &mut Option<Command>,
     ) -> Result<(), End> {
         self.await_current_image().await?;
         // A client without the right to a session's queue must not end that session's connection.
@@ -74,7 +70,12 @@ impl Connection {
                 .may(action, Resource::Queue(&queue.name))
                 .map_err(violation)?;
         }
-        let will = connect.will.as_ref().map(|will| self.will(will));
+        let will = match &connect.will {
+            Some(will) => {
+                Some(Box::pin(self.mqtt.wills.accept(&self.client, &self.client_id, will)).await)
+            }
+            None => None,
+        };
         let (clean_start, expiry_s) = (connect.clean_start, self.expiry_s);
         let command = |is_forced| Command::Connect {
             owner,
@@ -83,11 +84,8 @@ impl Connection {
             will: will.clone(),
             is_forced,
         };
-        *fallback_s = Some(match expiry_s {
-            _ if clean_start => 0,
-            0 => self.mqtt.config.session_expiry_max_s,
-            asked => asked,
-        });
+        let connection = self.number;
+        *undo = Some(Command::Withdraw { connection });
         let previous = match self.mqtt.sessions.connect(&self.key, command).await {
             Reply::Connected(previous) => previous,
             Reply::Full => return Err(End::sessions_full()),
@@ -97,14 +95,19 @@ impl Connection {
         self.await_current_image().await?;
         let was_recorded = matches!(previous, Previous::Resumed { .. });
         let Some((subscriptions, flights)) = self.recover(previous) else {
-            *fallback_s = Some(0);
+            *undo = Some(Command::Disconnect {
+                connection,
+                expiry_s: 0,
+                sends_will: false,
+                flights: None,
+            });
             self.begin_anew(was_recorded).await?;
             self.accept(connect, false);
             return Ok(());
         };
         self.subscriptions = Subscriptions::new(&self.client_id, true, subscriptions);
         self.check_subscriptions()?;
-        if !was_recorded {
+        if !was_recorded && !self.subscriptions.all.is_empty() {
             self.save(Some(self.subscriptions.all.clone()), None)
                 .await?;
         }
@@ -150,23 +153,30 @@ impl Connection {
                     .any(|subscription| subscription.group.is_none());
                 (queue.is_some() || !needs_queue).then_some((subscriptions, flights))
             }
-            Previous::Unknown => {
-                let subscription = |key: &str| Subscription {
-                    filter: names::filter_of(key).into(),
-                    qos: 1,
-                    ..Subscription::default()
-                };
-                let mut all: Vec<_> = self
-                    .bindings_of(&*queue?)
-                    .iter()
-                    .map(|binding| subscription(&binding.routing_key))
-                    .collect();
-                all.sort_by(|a, b| a.filter.cmp(&b.filter));
-                all.dedup();
-                Some((all, Flights::default()))
-            }
+            Previous::Unsaved(flights) => Some((
+                queue
+                    .map(|queue| self.bound_subscriptions(&queue))
+                    .unwrap_or_default(),
+                flights,
+            )),
+            Previous::Unknown => Some((self.bound_subscriptions(&*queue?), Flights::default())),
             Previous::Ended => None,
         }
+    }
+
+    /// The subscriptions of a session of which only the queue is known.
+    fn bound_subscriptions(&self, queue: &Queue) -> Vec<Subscription> {
+        let bindings = self.bindings_of(queue);
+        let filters: BTreeSet<String> = bindings
+            .iter()
+            .map(|binding| names::filter_of(&binding.routing_key))
+            .collect();
+        let subscription = |filter: String| Subscription {
+            filter: filter.into(),
+            qos: 1,
+            ..Subscription::default()
+        };
+        filters.into_iter().map(subscription).collect()
     }
 
     async fn begin_anew(&mut self, was_recorded: bool) -> Result<(), End> {
@@ -184,29 +194,5 @@ impl Connection {
                 .map_err(violation)?;
         }
         Ok(())
-    }
-
-    /// The scopes of a token are gone when its will is due, so they are checked now.
-    fn will(&self, will: &mqtt_wire::Will) -> Will {
-        let (client, login) = (&self.client, self.client.access.login());
-        let mut will = Will::new(
-            will,
-            client
-                .front
-                .security
-                .author(&client.access.permissions.origin, &login),
-        );
-        let is_allowed = || {
-            will.message()
-                .route(
-                    (client, &mut Publisher::new(client)),
-                    &self.mqtt.config.exchange,
-                )
-                .is_ok()
-        };
-        if login.proof == Proof::Token && is_allowed() {
-            will.author = Author::broker(&login.name);
-        }
-        will
     }
 }

@@ -51,7 +51,14 @@ impl Connection {
         }
         if let Err(failure) = self.provide(&accepted).await {
             let granted = reasons.iter_mut().filter(|reason| !reason.is_error());
-            granted.for_each(|reason| *reason = Reason::IMPLEMENTATION_SPECIFIC_ERROR);
+            let is_denied = failure.reason == Reason::NOT_AUTHORIZED;
+            granted.for_each(|reason| {
+                *reason = if is_denied {
+                    failure.reason
+                } else {
+                    Reason::IMPLEMENTATION_SPECIFIC_ERROR
+                }
+            });
             self.encoder.sub_ack(
                 subscribe.packet_id,
                 &reasons,

@@ -36,6 +36,24 @@ fn an_id_of_qos_2_is_published_once_until_its_release() {
 }
 
 #[test]
+fn a_confirmed_id_is_received_although_it_gets_no_answer() {
+    let mut inbound = Inbound::default();
+    let [_, second, third] = [1, 2, 3].map(|id| inbound.enter(id, Qos::ExactlyOnce).unwrap());
+    inbound.confirm(second);
+    inbound.stop_answering();
+    inbound.refuse(0, Reason::QUOTA_EXCEEDED, "full");
+    inbound.confirm(third);
+    assert_eq!(
+        (
+            answers(&mut inbound),
+            inbound.received(),
+            inbound.is_empty()
+        ),
+        (vec![], vec![2, 3], true)
+    );
+}
+
+#[test]
 fn the_repeat_of_a_refused_publish_is_refused_too() {
     let mut inbound = Inbound::default();
     let number = inbound.enter(1, Qos::ExactlyOnce).unwrap();

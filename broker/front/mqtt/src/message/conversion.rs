@@ -16,14 +16,17 @@ const CORRELATION_DATA: &str = "x-correlation-id";
 const EXPIRY_S_MAX: u32 = 315_360_000;
 
 /// The `type` of an AMQP 1.0 message whose body is still encoded, and the content type that says so.
-const ENCODED_BODY: (&str, &str) = ("amqp-1.0", "message/vnd.rabbitmq.amqp");
+pub(super) const ENCODED_BODY: (&str, &str) = ("amqp-1.0", "message/vnd.rabbitmq.amqp");
 
-pub(super) fn properties(message: &Message, expiry_s: Option<u32>) -> Properties {
+pub(super) fn properties(message: &Message, now_ms: impl FnOnce() -> i64) -> Properties {
+    let published_ms = message.expires_at_ms.map(|_| now_ms());
+    let expiry_s = published_ms.and_then(|now_ms| message.expiry_s(now_ms));
     let expiration =
         expiry_s.map(|seconds| (u64::from(seconds.min(EXPIRY_S_MAX)) * 1_000).to_string());
     let mut properties = Properties {
         delivery_mode: Some(if message.qos == Qos::AtMostOnce { 1 } else { 2 }),
         expiration: expiration.as_deref().map(ShortStr::from),
+        timestamp: published_ms.and_then(|ms| u64::try_from(ms / 1_000).ok()),
         ..Properties::default()
     };
     if message.forwarded.is_empty() {
@@ -110,7 +113,7 @@ fn text(value: &Value) -> Option<Cow<'_, str>> {
 }
 
 /// As Erlang prints a float: 20 decimals, and an exponent with a sign and at least two digits.
-fn scientific(number: f64) -> String {
+pub(super) fn scientific(number: f64) -> String {
     let printed = format!("{number:.20e}");
     match printed
         .split_once('e')

@@ -1,4 +1,5 @@
 use amqp_wire::Table;
+use mqtt_wire::Forwarded;
 
 use super::*;
 
@@ -38,9 +39,9 @@ fn the_metadata_comes_back_and_a_cut_one_is_refused() {
         ..Message::default()
     };
     let metadata = message.original().unwrap().metadata;
-    assert_eq!(Message::of_metadata(metadata.clone()), Some(message));
+    assert_eq!(Message::of_metadata(&metadata), Some(message));
     for len in [0, 5, 12, metadata.len() - 1] {
-        assert_eq!(Message::of_metadata(metadata.slice(..len)), None, "{len}");
+        assert_eq!(Message::of_metadata(&metadata.slice(..len)), None, "{len}");
     }
 }
 
@@ -66,9 +67,10 @@ fn properties_become_sorted_headers_without_routing_keys() {
     };
     let message = Message {
         forwarded: encoded(&forwarded),
+        expires_at_ms: Some(i64::MAX),
         ..Message::default()
     };
-    let properties = conversion::properties(&message, Some(u32::MAX));
+    let properties = conversion::properties(&message, || 0);
     let header =
         |name: &str, value: &'static [u8]| (name.into(), Value::LongStr(Bytes::from_static(value)));
     let expected = vec![

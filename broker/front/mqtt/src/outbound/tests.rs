@@ -56,6 +56,10 @@ fn a_released_message_is_not_sent_again_even_two_connections_later() {
     second.completed(id);
     let (mut third, due) = Outbound::<&str>::resumed(10, second.saved());
     assert_eq!((due.len(), third.decide(offer)), (0, Decision::Skip));
+    assert_eq!(
+        [outbound.decide(offer), third.decide(offer)],
+        [Decision::Skip; 2]
+    );
 }
 
 #[test]

@@ -6,12 +6,14 @@ use std::sync::Arc;
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use broker_coordinator::runtime::{Machine, Step, Ticket, Unreadable};
+use broker_runtime::clock::wall_ms;
 use bytes::Bytes;
 use model::batch::Record;
 use model::batch::txn::Producer;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::record;
+use crate::scope::may_exist;
 
 /// Tombstones that one sweep writes.
 const TOMBSTONES_MAX: usize = 4_096;
@@ -45,7 +47,8 @@ pub(crate) enum Full {
 
 pub(super) struct Coordinator {
     limits: Limits,
-    vhosts: BTreeMap<Arc<str>, Usage>,
+    metadata: broker_metadata::Handle,
+    scopes: BTreeMap<Arc<str>, Usage>,
 }
 
 /// The retained messages of one virtual host.
@@ -92,8 +95,8 @@ impl Usage {
     }
 
     /// A message that has expired, or any if the virtual host is deleted.
-    fn next_obsolete(&self, vhost_exists: bool, now_ms: i64) -> Option<Arc<str>> {
-        match vhost_exists {
+    fn next_obsolete(&self, scope_exists: bool, now_ms: i64) -> Option<Arc<str>> {
+        match scope_exists {
             true => self
                 .expiries
                 .first()
@@ -107,23 +110,24 @@ impl Usage {
 impl Machine for Coordinator {
     const TOPIC: &'static str = machine::metadata::MQTT_RETAINED_TOPIC;
 
-    type Settings = Limits;
-    /// Its key is the virtual host.
+    type Settings = (Limits, broker_metadata::Handle);
+    /// Its key is the scope.
     type Command = Vec<Write>;
     type Reply = Vec<Option<Full>>;
 
-    fn new(limits: &Limits) -> Self {
+    fn new((limits, metadata): &Self::Settings) -> Self {
         Self {
             limits: *limits,
-            vhosts: BTreeMap::new(),
+            metadata: metadata.clone(),
+            scopes: BTreeMap::new(),
         }
     }
 
     fn load(&mut self, record: &Record, _: Option<Producer>) -> Result<(), Unreadable> {
         let key = record.key.as_deref().and_then(record::split_key);
-        let (vhost, topic) = key.ok_or("the record is no retained message")?;
-        self.vhosts
-            .entry(vhost.into())
+        let (scope, topic) = key.ok_or("the record is no retained message")?;
+        self.scopes
+            .entry(scope.into())
             .or_default()
             .set(topic, &record.value.clone().unwrap_or_default());
         Ok(())
@@ -131,14 +135,14 @@ impl Machine for Coordinator {
 
     fn lead(&mut self, _: &mut Step<Self>) {}
 
-    fn run(&mut self, vhost: &Arc<str>, ticket: Ticket, writes: Vec<Write>, step: &mut Step<Self>) {
-        let usage = self.vhosts.entry(vhost.clone()).or_default();
+    fn run(&mut self, scope: &Arc<str>, ticket: Ticket, writes: Vec<Write>, step: &mut Step<Self>) {
+        let usage = self.scopes.entry(scope.clone()).or_default();
         let mut refusals = Vec::with_capacity(writes.len());
         for Write { topic, value } in writes {
             let refusal = usage.check(&topic, value.len() as u64, self.limits).err();
             if refusal.is_none() && (usage.set(&topic, &value) || !value.is_empty()) {
                 step.write(
-                    record::key(vhost, &topic).as_bytes(),
+                    record::key(scope, &topic).as_bytes(),
                     (!value.is_empty()).then_some(&value),
                 );
             }
@@ -148,18 +152,24 @@ impl Machine for Coordinator {
     }
 
     fn sweep(&mut self, step: &mut Step<Self>) {
-        let (image, mut written) = (step.image(), 0);
-        for (vhost, usage) in &mut self.vhosts {
+        // Expiries are by the wall clock, which may have stepped back. Nothing expires in a restored cluster that is held.
+        let now_ms = if step.image().is_restore_held() {
+            i64::MIN
+        } else {
+            step.now_ms().min(wall_ms())
+        };
+        let mut written = 0;
+        for (scope, usage) in &mut self.scopes {
+            let exists = may_exist(&self.metadata, scope);
             while written < TOMBSTONES_MAX
-                && let Some(topic) =
-                    usage.next_obsolete(image.vhosts.contains_key(vhost), step.now_ms())
+                && let Some(topic) = usage.next_obsolete(exists, now_ms)
             {
                 usage.set(&topic, &Bytes::new());
-                step.write(record::key(vhost, &topic).as_bytes(), None);
+                step.write(record::key(scope, &topic).as_bytes(), None);
                 written += 1;
             }
         }
-        self.vhosts.retain(|_, usage| !usage.topics.is_empty());
+        self.scopes.retain(|_, usage| !usage.topics.is_empty());
     }
 }
 

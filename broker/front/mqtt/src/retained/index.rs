@@ -20,7 +20,7 @@ const CACHED_VALUE_BYTES_MAX: usize = 16 << 10;
 const SCAN_MAX: usize = 2_048;
 
 pub(super) struct Index {
-    vhosts: BTreeMap<Box<str>, BTreeMap<Box<str>, Entry>>,
+    scopes: BTreeMap<Box<str>, BTreeMap<Box<str>, Entry>>,
     cached_bytes: usize,
     cached_bytes_max: usize,
 }
@@ -61,14 +61,14 @@ pub(crate) struct Found {
 impl Index {
     pub(super) fn new(cached_bytes_max: usize) -> Self {
         Self {
-            vhosts: BTreeMap::new(),
+            scopes: BTreeMap::new(),
             cached_bytes: 0,
             cached_bytes_max,
         }
     }
 
     pub(super) fn len(&self) -> usize {
-        self.vhosts.values().map(BTreeMap::len).sum()
+        self.scopes.values().map(BTreeMap::len).sum()
     }
 
     pub(super) fn clear(&mut self) {
@@ -76,10 +76,10 @@ impl Index {
     }
 
     pub(super) fn apply(&mut self, record: &Record) {
-        let Some((vhost, topic)) = record.key.as_deref().and_then(record::split_key) else {
+        let Some((scope, topic)) = record.key.as_deref().and_then(record::split_key) else {
             return;
         };
-        let topics = self.vhosts.entry(vhost.into()).or_default();
+        let topics = self.scopes.entry(scope.into()).or_default();
         let replaced = topics.remove(topic).and_then(|entry| entry.value);
         self.cached_bytes -= replaced.map_or(0, |value| value.len());
         if let Some(value) = &record.value
@@ -98,12 +98,12 @@ impl Index {
             };
             topics.insert(topic.into(), entry);
         } else if topics.is_empty() {
-            self.vhosts.remove(vhost);
+            self.scopes.remove(scope);
         }
     }
 
-    pub(super) fn next(&self, vhost: &str, search: &mut Search, now_ms: i64) -> Next {
-        let Some(topics) = self.vhosts.get(vhost) else {
+    pub(super) fn next(&self, scope: &str, search: &mut Search, now_ms: i64) -> Next {
+        let Some(topics) = self.scopes.get(scope) else {
             return Next::End;
         };
         let filter = &*search.filter;
@@ -215,6 +215,6 @@ mod tests {
         let mut index = Index::new(100);
         retain(&mut index, "a", "x", None);
         retain(&mut index, "a", "", None);
-        assert_eq!((index.vhosts.len(), index.cached_bytes), (0, 0));
+        assert_eq!((index.scopes.len(), index.cached_bytes), (0, 0));
     }
 }

@@ -1,7 +1,7 @@
 //! A retained message as a record.
 //!
 //! ```text
-//! key:   virtual host | NUL | topic
+//! key:   scope | NUL | topic
 //! value: version | length of the metadata: u32 | the metadata of the message's original | payload
 //! ```
 
@@ -12,11 +12,11 @@ use crate::message::Message;
 const VERSION: u8 = 1;
 const HEAD_BYTES: usize = 5;
 
-pub(super) fn key(vhost: &str, topic: &str) -> String {
-    format!("{vhost}\0{topic}")
+pub(super) fn key(scope: &str, topic: &str) -> String {
+    format!("{scope}\0{topic}")
 }
 
-/// The virtual host and the topic. A topic has no NUL.
+/// The scope and the topic. A topic has no NUL.
 pub(super) fn split_key(key: &[u8]) -> Option<(&str, &str)> {
     str::from_utf8(key).ok()?.rsplit_once('\0')
 }
@@ -41,7 +41,7 @@ pub(super) fn message(topic: String, mut value: Bytes) -> Option<Message> {
     let len = usize::try_from(value.try_get_u32().ok()?)
         .ok()
         .filter(|len| *len <= value.len())?;
-    let message = Message::of_metadata(value.split_to(len))?;
+    let message = Message::of_metadata(&value.split_to(len))?;
     Some(Message {
         topic,
         payload: value,

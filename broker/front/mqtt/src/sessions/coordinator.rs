@@ -1,5 +1,6 @@
 //! Runs the [`Table`] of a partition on the coordinators' runtime, and carries out its effects.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -7,14 +8,19 @@ use broker_coordinator::runtime::{Machine, Step, Ticket, Unreadable};
 use broker_peer::Mesh;
 use model::batch::Record;
 use model::batch::txn::Producer;
-use tokio::time::sleep;
+use tokio::sync::oneshot;
+use tokio::time::{sleep, timeout};
 
 use super::state::{Command, Life, Reply};
 use super::table::{Effect, Limits, Table};
 use super::will::Wills;
 use crate::remote::Question;
+use crate::scope::may_exist;
 
 const EVICTION_RETRY_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The longest time for which a CONNECT waits for the will of its former connection.
+const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Steps of the table whose records may share an append.
 const SWEEP_STEPS_MAX: usize = 4;
@@ -32,6 +38,16 @@ pub(super) struct Coordinator {
     settings: Settings,
     /// The next step of expiries waits for this time, so that one append does not take them all.
     rests_until_ms: i64,
+    /// By session.
+    departures: HashMap<Arc<str>, Departure>,
+}
+
+/// The wills of one session that are not with their queues yet. Its next CONNECT is answered after them, so that the
+/// client's first message does not overtake its will.
+#[derive(Default)]
+struct Departure {
+    wills: usize,
+    replies: Vec<(Ticket, Reply)>,
 }
 
 /// The pause between two steps of a long run of expiries.
@@ -49,6 +65,7 @@ impl Machine for Coordinator {
             table: Table::new(settings.limits),
             settings: settings.clone(),
             rests_until_ms: 0,
+            departures: HashMap::new(),
         }
     }
 
@@ -64,9 +81,19 @@ impl Machine for Coordinator {
     }
 
     fn run(&mut self, key: &Arc<str>, ticket: Ticket, command: Command, step: &mut Step<Self>) {
+        if matches!(command, Command::WillHandedOver) {
+            return self.handed_over(key, step);
+        }
         let reply = self.table.run(key, command, step.now_ms());
         self.carry_out(step);
-        step.reply(ticket, reply);
+        match self
+            .departures
+            .get_mut(key)
+            .filter(|_| matches!(reply, Reply::Connected(_)))
+        {
+            Some(departure) => departure.replies.push((ticket, reply)),
+            None => step.reply(ticket, reply),
+        }
     }
 
     fn next_deadline_ms(&self) -> Option<i64> {
@@ -88,8 +115,9 @@ impl Machine for Coordinator {
 
     fn sweep(&mut self, step: &mut Step<Self>) {
         let image = step.image();
+        self.table.is_held = image.is_restore_held();
         self.table
-            .drop_vhosts(|vhost| image.vhosts.contains_key(vhost));
+            .drop_scopes(|scope| may_exist(&self.settings.metadata, scope));
         for _ in 0..SWEEP_STEPS_MAX {
             if !self
                 .table
@@ -103,6 +131,18 @@ impl Machine for Coordinator {
 }
 
 impl Coordinator {
+    fn handed_over(&mut self, key: &str, step: &mut Step<Self>) {
+        let Some(departure) = self.departures.get_mut(key) else {
+            return;
+        };
+        departure.wills -= 1;
+        if departure.wills == 0 {
+            for (ticket, reply) in self.departures.remove(key).unwrap_or_default().replies {
+                step.reply(ticket, reply);
+            }
+        }
+    }
+
     fn carry_out(&mut self, step: &mut Step<Self>) {
         for effect in self.table.take_effects() {
             match effect {
@@ -113,8 +153,14 @@ impl Coordinator {
                     will,
                 } => {
                     let wills = self.settings.wills.clone();
+                    let (unsent, handed_over) = oneshot::channel();
+                    self.departures.entry(key.clone()).or_default().wills += 1;
                     step.after_commit(key.clone(), async move {
-                        Box::pin(wills.send(&key, will)).await;
+                        let _in_time = timeout(HAND_OVER_TIMEOUT, handed_over).await.is_ok();
+                        Some(Command::WillHandedOver)
+                    });
+                    step.after_commit(key.clone(), async move {
+                        Box::pin(wills.send(&key, will, unsent)).await;
                         Some(Command::WillSent { connection })
                     });
                 }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use broker_auth::Author;
 use machine::metadata::image::{Broker, Image};
-use model::BrokerId;
+use model::{BrokerId, TopicId};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
@@ -12,12 +12,12 @@ use crate::outbound;
 use crate::subscriptions::Subscription;
 
 /// The key of a session. A client id has no NUL.
-pub(crate) fn key(vhost: &str, client_id: &str) -> Arc<str> {
-    format!("{vhost}\0{client_id}").into()
+pub(crate) fn key(scope: &str, client_id: &str) -> Arc<str> {
+    format!("{scope}\0{client_id}").into()
 }
 
-/// The virtual host and the client id.
-pub(super) fn split(key: &str) -> (&str, &str) {
+/// The scope and the client id.
+pub(crate) fn split(key: &str) -> (&str, &str) {
     key.rsplit_once('\0').unwrap_or_default()
 }
 
@@ -41,6 +41,9 @@ pub(crate) struct Owner {
 pub(crate) struct Will {
     /// The will is published with the rights that this user has by then.
     pub(crate) author: Author,
+    /// Set if only the user's token allowed the will at CONNECT: the Kafka topics that it reached then.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) allowed_by_token: Option<Vec<TopicId>>,
     pub(crate) topic: String,
     pub(crate) qos: u8,
     pub(crate) retain: bool,
@@ -81,8 +84,15 @@ pub(crate) enum Command {
         sends_will: bool,
         flights: Option<Flights>,
     },
-    /// From the coordinator itself.
-    WillSent { connection: u64 },
+    /// The CONNECT has failed. A session that it has resumed is as it was before.
+    Withdraw {
+        connection: u64,
+    },
+    /// These two come from the coordinator itself.
+    WillHandedOver,
+    WillSent {
+        connection: u64,
+    },
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -103,6 +113,8 @@ pub(crate) enum Previous {
         subscriptions: Vec<Subscription>,
         flights: Flights,
     },
+    /// It is present, and began as [`Self::Unknown`]. Nothing was saved since, so its queue may still be taken for it.
+    Unsaved(Flights),
     /// It has expired, or the client has asked for a clean start.
     Ended,
     /// The coordinator has no record. A queue may have come from RabbitMQ or from a backup.

@@ -35,6 +35,7 @@ const DUE_WILL: char = 'd';
 
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Limits {
+    /// Of those that have an expiry.
     pub(super) sessions_max: usize,
     pub(super) bytes_max: usize,
 }
@@ -60,6 +61,9 @@ pub(super) struct Table {
     due_wills: BTreeMap<(Arc<str>, u64), Part>,
     by_life: BTreeMap<Life, BTreeSet<Arc<str>>>,
     deadlines: BTreeSet<(i64, Arc<str>)>,
+    lasting: usize,
+    /// No session expires in a restored cluster that is held.
+    pub(super) is_held: bool,
     bytes: usize,
     effects: Vec<Effect>,
 }
@@ -73,6 +77,8 @@ struct Session {
     subscriptions: Part,
     flights: Part,
     will: Part,
+    /// The delayed will that the last CONNECT has cancelled, and its time. It counts again if that CONNECT fails.
+    cancelled_will: Option<Box<(Part, i64)>>,
 }
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -82,7 +88,12 @@ struct Head {
     connection: u64,
     /// What the owner found, for a repeated CONNECT. `None`: there was no record.
     is_resumed: Option<bool>,
+    /// It began without a record, and has saved no subscriptions yet.
+    is_unsaved: bool,
     expiry_s: u32,
+    /// Before the last CONNECT. 0 for a session that began with it.
+    former_expiry_s: u32,
+    former_ends_at_ms: Option<i64>,
     /// Without an owner: when the will is due, and when the session ends.
     will_at_ms: Option<i64>,
     ends_at_ms: Option<i64>,
@@ -104,6 +115,9 @@ impl Session {
 
     fn previous(&self) -> Previous {
         match self.head.is_resumed {
+            Some(true) if self.head.is_unsaved => {
+                Previous::Unsaved(decode(&self.flights).unwrap_or_default())
+            }
             Some(true) => Previous::Resumed {
                 subscriptions: decode(&self.subscriptions).unwrap_or_default(),
                 flights: decode(&self.flights).unwrap_or_default(),
@@ -122,6 +136,8 @@ impl Table {
             due_wills: BTreeMap::new(),
             by_life: BTreeMap::new(),
             deadlines: BTreeSet::new(),
+            lasting: 0,
+            is_held: false,
             bytes: 0,
             effects: Vec::new(),
         }
@@ -167,12 +183,19 @@ impl Table {
         for ((key, connection), will) in &self.due_wills {
             self.bytes += will.len();
             let (key, connection) = (key.clone(), *connection);
-            self.effects
-                .extend(decode(will).map(|will| Effect::SendWill {
+            // A client that is back may have replaced the retained will by now.
+            let is_back = self
+                .sessions
+                .get(&key)
+                .is_some_and(|session| session.head.connection != connection);
+            if let Some(mut will) = decode::<Will>(will) {
+                will.retain &= !is_back;
+                self.effects.push(Effect::SendWill {
                     key,
                     connection,
                     will,
-                }));
+                });
+            }
         }
     }
 
@@ -186,7 +209,9 @@ impl Table {
                 is_forced,
             } => {
                 let will = will.as_ref().map(encode).unwrap_or_default();
-                if let Some(reply) = self.answer_early(key, owner, is_forced, will.len()) {
+                if let Some(reply) =
+                    self.answer_early(key, (owner, expiry_s), is_forced, will.len())
+                {
                     return reply;
                 }
                 let head = Head {
@@ -218,6 +243,13 @@ impl Table {
                 table.disconnect(key, session, now_ms);
                 Reply::Done
             }),
+            Command::Withdraw { connection } => {
+                self.with_owned(key, connection, |table, session| {
+                    table.withdraw(key, session, now_ms);
+                    Reply::Done
+                })
+            }
+            Command::WillHandedOver => Reply::Done,
             Command::WillSent { connection } => {
                 if let Some(will) = self.due_wills.remove(&(key.clone(), connection)) {
                     self.bytes -= will.len();
@@ -246,6 +278,9 @@ impl Table {
             if session.head.will_at_ms.take().is_some() {
                 self.send_will(&key, &mut session);
                 self.write_head(&key, &session);
+                self.put(key, session);
+            } else if self.is_held && session.head.expiry_s > 0 {
+                session.head.ends_at_ms = Some(now_ms + i64::from(session.head.expiry_s) * 1_000);
                 self.put(key, session);
             } else {
                 self.erase(&key, session);
@@ -278,7 +313,7 @@ impl Table {
     }
 
     /// Forgets some sessions of a deleted virtual host, without their wills.
-    pub(super) fn drop_vhosts(&mut self, exists: impl Fn(&str) -> bool) {
+    pub(super) fn drop_scopes(&mut self, exists: impl Fn(&str) -> bool) {
         let mut from = String::new();
         while let Some((key, _)) = self
             .sessions
@@ -288,9 +323,9 @@ impl Table {
             ))
             .next()
         {
-            let (key, vhost) = (key.clone(), split(key).0);
-            if exists(vhost) {
-                from = format!("{vhost}\u{1}");
+            let (key, scope) = (key.clone(), split(key).0);
+            if exists(scope) {
+                from = format!("{scope}\u{1}");
             } else if self.effects.len() >= STEP_SESSIONS_MAX {
                 return;
             } else if let Some(session) = self.take(&key) {
@@ -303,14 +338,18 @@ impl Table {
     fn answer_early(
         &self,
         key: &str,
-        owner: Owner,
+        (owner, expiry_s): (Owner, u32),
         is_forced: bool,
         will_bytes: usize,
     ) -> Option<Reply> {
-        let Some(session) = self.sessions.get(key) else {
-            let is_full = self.sessions.len() >= self.limits.sessions_max
-                || self.bytes + will_bytes > self.limits.bytes_max;
-            return is_full.then_some(Reply::Full);
+        let known = self.sessions.get(key);
+        let becomes_lasting =
+            expiry_s > 0 && known.is_none_or(|session| session.head.expiry_s == 0);
+        if becomes_lasting && self.lasting >= self.limits.sessions_max {
+            return Some(Reply::Full);
+        }
+        let Some(session) = known else {
+            return (self.bytes + will_bytes > self.limits.bytes_max).then_some(Reply::Full);
         };
         match session.head.owner {
             Some(present) if present == owner => Some(Reply::Connected(session.previous())),
@@ -342,7 +381,8 @@ impl Table {
             });
         }
         let is_due = |at_ms: Option<i64>| at_ms.is_some_and(|at_ms| at_ms <= now_ms);
-        let has_ended = clean_start || is_due(session.head.ends_at_ms);
+        let can_expire = !self.is_held || session.head.expiry_s == 0;
+        let has_ended = clean_start || (can_expire && is_due(session.head.ends_at_ms));
         if has_ended || is_due(session.head.will_at_ms) {
             self.send_will(key, &mut session);
         }
@@ -356,7 +396,12 @@ impl Table {
             self.set(FLIGHTS, key, &mut session.flights, Part::default());
         } else {
             head.is_resumed = head.is_resumed.map(|_| true);
+            head.is_unsaved = head.is_resumed.is_none() || session.head.is_unsaved;
+            head.former_expiry_s = session.head.expiry_s;
+            head.former_ends_at_ms = session.head.ends_at_ms;
         }
+        let pending = session.head.will_at_ms.filter(|_| !session.will.is_empty());
+        session.cancelled_will = pending.map(|at_ms| Box::new((session.will.clone(), at_ms)));
         self.set(WILL, key, &mut session.will, will);
         session.head = head;
         self.write_head(key, &session);
@@ -384,6 +429,9 @@ impl Table {
                 return Reply::Full;
             }
             self.set(SUBSCRIPTIONS, key, &mut session.subscriptions, part);
+            if std::mem::take(&mut session.head.is_unsaved) {
+                self.write_head(key, session);
+            }
         }
         if let Some(flights) = flights {
             let part = if flights.is_empty() {
@@ -391,6 +439,11 @@ impl Table {
             } else {
                 encode(&flights)
             };
+            if part.len() > session.flights.len()
+                && self.bytes + part.len() > 2 * self.limits.bytes_max
+            {
+                return Reply::Full;
+            }
             self.set(FLIGHTS, key, &mut session.flights, part);
         }
         Reply::Done
@@ -399,11 +452,30 @@ impl Table {
     /// The session has lost its owner. [`Self::elapse`] sends the will and ends the session, also if that is due at once.
     fn disconnect(&mut self, key: &str, session: &mut Session, now_ms: i64) {
         let after = |seconds: u32| now_ms + i64::from(seconds) * 1_000;
+        session.cancelled_will = None;
         let head = &mut session.head;
         head.owner = None;
         head.ends_at_ms = (head.expiry_s != FOR_EVER).then(|| after(head.expiry_s));
         head.will_at_ms =
             decode::<Will>(&session.will).map(|will| after(will.delay_s.min(head.expiry_s)));
+        self.write_head(key, session);
+    }
+
+    /// Leaves the session as it was before its owner's CONNECT.
+    fn withdraw(&mut self, key: &str, session: &mut Session, now_ms: i64) {
+        let (will, will_at_ms) = session
+            .cancelled_will
+            .take()
+            .map(|cancelled| *cancelled)
+            .unzip();
+        self.set(WILL, key, &mut session.will, will.unwrap_or_default());
+        let head = &mut session.head;
+        (head.owner, head.expiry_s, head.will_at_ms) = (None, head.former_expiry_s, will_at_ms);
+        head.ends_at_ms = if head.expiry_s == 0 {
+            Some(now_ms)
+        } else {
+            head.former_ends_at_ms
+        };
         self.write_head(key, session);
     }
 
@@ -455,6 +527,7 @@ impl Table {
     fn take(&mut self, key: &str) -> Option<Session> {
         let (key, session) = self.sessions.remove_entry(key)?;
         self.bytes -= session.bytes(&key);
+        self.lasting -= usize::from(session.head.expiry_s > 0);
         if let Some(owner) = session.head.owner
             && let Some(keys) = self.by_life.get_mut(&owner.life)
             && keys.remove(&key)
@@ -470,6 +543,7 @@ impl Table {
 
     fn put(&mut self, key: Arc<str>, session: Session) {
         self.bytes += session.bytes(&key);
+        self.lasting += usize::from(session.head.expiry_s > 0);
         if let Some(owner) = session.head.owner {
             self.by_life
                 .entry(owner.life)

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
-use broker_auth::{Author, Listener, Origin};
+use broker_auth::{Author, Listener, Login, Origin, Proof};
 use broker_queue::Event;
 use broker_runtime::clock::wall_ms;
 use broker_vhost::Front;
@@ -16,12 +16,14 @@ use broker_vhost::topology::Client;
 use machine::metadata::image::Listener as Kind;
 use mqtt_wire::Qos;
 use prometheus_client::metrics::counter::Counter;
+use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep};
 
 use super::state::{Will, split};
 use crate::message::Message;
-use crate::names;
 use crate::retained::Retained;
+use crate::{names, scope};
+use model::TopicId;
 
 /// The pause between attempts while this broker is cut off from the metadata.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
@@ -35,9 +37,10 @@ pub(crate) struct Wills {
 }
 
 impl Will {
-    pub(crate) fn new(will: &mqtt_wire::Will, author: Author) -> Self {
+    fn new(will: &mqtt_wire::Will, author: Author) -> Self {
         Self {
             author,
+            allowed_by_token: None,
             topic: will.topic.as_str().to_owned(),
             qos: will.qos.number(),
             retain: will.retain,
@@ -49,7 +52,7 @@ impl Will {
     }
 
     /// The message, if it is published now.
-    pub(crate) fn message(&self) -> Message {
+    fn message(&self) -> Message {
         let decode = |text| BASE64_STANDARD.decode(text).unwrap_or_default().into();
         Message {
             topic: self.topic.clone(),
@@ -64,15 +67,38 @@ impl Will {
 }
 
 impl Wills {
-    /// Returns when the queues have answered, or when the will can never be sent.
-    pub(super) async fn send(&self, key: &str, will: Will) {
-        let (vhost, client_id) = split(key);
-        match self.publish(vhost, client_id, &will).await {
+    /// The will of a client that connects. The scopes of a token are gone when its will is due, so they are checked now.
+    pub(crate) async fn accept(
+        &self,
+        client: &Client,
+        client_id: &str,
+        will: &mqtt_wire::Will,
+    ) -> Will {
+        let login = client.access.login();
+        let mut will = Will::new(
+            will,
+            self.front
+                .security
+                .author(&client.access.permissions.origin, &login),
+        );
+        if login.proof == Proof::Token
+            && let Ok(stored) = self.author(&client.vhost, client_id, &will).await
+            && self.topics(&stored, &will).is_none()
+        {
+            will.allowed_by_token = self.topics(client, &will);
+        }
+        will
+    }
+
+    /// Returns when the queues have answered, or when the will can never be sent. `unsent` is dropped when the will is on its way.
+    pub(super) async fn send(&self, key: &str, will: Will, unsent: oneshot::Sender<()>) {
+        let (scope, client_id) = split(key);
+        match self.publish(scope, client_id, &will, unsent).await {
             Ok(()) => {
                 self.sent.inc();
             }
             Err(error) => tracing::warn!(
-                ?vhost,
+                ?scope,
                 ?client_id,
                 ?error,
                 "the will of an MQTT client is refused"
@@ -80,18 +106,62 @@ impl Wills {
         }
     }
 
-    async fn publish(&self, vhost: &str, client_id: &str, will: &Will) -> Result<(), String> {
+    /// The will's user, with the rights that it has without a token.
+    async fn author(&self, vhost: &str, client_id: &str, will: &Will) -> Result<Client, String> {
+        let mut login = self.front.security.log_in_as(&will.author).await?;
+        login.client_id = Some(names::swap(client_id).into());
+        Ok(self.client(vhost, login, will.author.checks_acls))
+    }
+
+    fn client(&self, vhost: &str, login: Login, checks_acls: bool) -> Client {
+        let origin = Origin {
+            listener: Listener::in_process(Kind::Amqp, checks_acls),
+            address: (Ipv4Addr::UNSPECIFIED, 0).into(),
+        };
+        Client::new(self.front.clone(), origin, login, vhost.into())
+    }
+
+    /// The Kafka topics that the will reaches now. `None` if `client` may not publish it.
+    fn topics(&self, client: &Client, will: &Will) -> Option<Vec<TopicId>> {
+        let mut message = will.message();
+        // At QoS 0 the route does not depend on the broker's lease.
+        message.qos = Qos::AtMostOnce;
+        Some(
+            message
+                .route((client, &mut Publisher::new(client)), &self.exchange)
+                .ok()?
+                .to
+                .topics()
+                .collect(),
+        )
+    }
+
+    async fn publish(
+        &self,
+        scope: &str,
+        client_id: &str,
+        will: &Will,
+        unsent: oneshot::Sender<()>,
+    ) -> Result<(), String> {
         let front = &self.front;
         while !front.security.is_current().await {
             sleep(RETRY_INTERVAL).await;
         }
-        let mut login = front.security.log_in_as(&will.author).await?;
-        login.client_id = Some(names::swap(client_id).into());
-        let origin = Origin {
-            listener: Listener::in_process(Kind::Amqp, will.author.checks_acls),
-            address: (Ipv4Addr::UNSPECIFIED, 0).into(),
-        };
-        let client = Client::new(front.clone(), origin, login, vhost.into());
+        let vhost = scope::vhost(&front.metadata, scope).ok_or("its virtual host is deleted")?;
+        let mut client = self.author(vhost, client_id, will).await?;
+        if let Some(allowed) = &will.allowed_by_token {
+            let token = self.client(
+                vhost,
+                Login::trusted(&format!("the token of {}", client.user)),
+                false,
+            );
+            if self
+                .topics(&token, will)
+                .is_some_and(|topics| topics.iter().all(|topic| allowed.contains(topic)))
+            {
+                client = token;
+            }
+        }
         let (mut publisher, message) = (Publisher::new(&client), will.message());
         let mut is_unretained = message.retain;
         let routed = loop {
@@ -102,12 +172,12 @@ impl Wills {
                 Ok(_) if std::mem::take(&mut is_unretained) => {
                     for error in self
                         .retained
-                        .write(&client.vhost, [&message])
+                        .write(&scope.into(), [&message])
                         .await
                         .into_iter()
                         .flatten()
                     {
-                        tracing::warn!(?vhost, ?client_id, %error, "the will of an MQTT client is sent but not retained");
+                        tracing::warn!(?scope, ?client_id, %error, "the will of an MQTT client is sent but not retained");
                     }
                 }
                 Ok(routed) => break routed,
@@ -118,6 +188,7 @@ impl Wills {
         publisher.send(&client, &mut session, channel, Some(1), routed);
         publisher.flush(&client);
         session.flush();
+        drop(unsent);
         loop {
             for event in events.recv().await {
                 if let Event::Confirmed { confirms, .. } = event {

@@ -30,6 +30,7 @@ fn owner(connection: u64) -> Owner {
 fn connect(connection: u64, expiry_s: u32, will_delay_s: Option<u32>) -> Command {
     let will = will_delay_s.map(|delay_s| Will {
         author: Author::broker("ann"),
+        allowed_by_token: None,
         topic: "gone".to_owned(),
         qos: 1,
         retain: false,
@@ -226,6 +227,60 @@ fn every_will_of_a_dead_broker_is_sent_and_no_other() {
 }
 
 #[test]
+fn a_failed_connect_leaves_the_session_as_it_was() {
+    let mut scene = Scene::new(LIMITS);
+    scene.run(connect(1, 10, Some(0)));
+    scene.run(Command::Withdraw { connection: 1 });
+    assert_eq!(
+        scene.run(connect(2, 10, None)),
+        Reply::Connected(Previous::Unknown)
+    );
+    assert_eq!(
+        scene.run(with(connect(3, 10, None), false, true)),
+        Reply::Connected(Previous::Unsaved(Flights::default()))
+    );
+    scene.run(subscribe(3));
+    scene.run(disconnect(3, 10, true));
+    scene.run(connect(4, 1, None));
+    scene.run(Command::Withdraw { connection: 4 });
+    scene.wait(9);
+    scene.fail_over();
+    assert_eq!(
+        (scene.run(connect(5, 10, None)), scene.wills.len()),
+        (resumed(), 0)
+    );
+}
+
+#[test]
+fn a_failed_connect_neither_cancels_a_will_nor_renews_the_session() {
+    let mut scene = Scene::new(LIMITS);
+    scene.run(connect(1, 10, Some(5)));
+    scene.run(subscribe(1));
+    scene.run(disconnect(1, 10, true));
+    scene.wait(4);
+    scene.run(connect(2, 10, None));
+    scene.run(Command::Withdraw { connection: 2 });
+    scene.wait(6);
+    assert_eq!(scene.wills.len(), 1);
+    assert_eq!(
+        scene.run(connect(3, 10, None)),
+        Reply::Connected(Previous::Ended)
+    );
+}
+
+#[test]
+fn no_session_expires_while_the_cluster_is_held() {
+    let mut scene = Scene::new(LIMITS);
+    scene.table.is_held = true;
+    scene.run(connect(1, 10, None));
+    scene.run(subscribe(1));
+    scene.run(disconnect(1, 10, true));
+    scene.wait(1_000);
+    scene.wait(20);
+    assert_eq!(scene.run(connect(2, 10, None)), resumed());
+}
+
+#[test]
 fn a_full_table_still_resumes_its_sessions() {
     let mut scene = Scene::new(Limits {
         sessions_max: 1,
@@ -241,12 +296,12 @@ fn a_full_table_still_resumes_its_sessions() {
 #[test]
 fn the_sessions_of_a_deleted_virtual_host_are_forgotten() {
     let mut scene = Scene::new(LIMITS);
-    for vhost in ["a", "a/b", "b"] {
+    for scope in ["a", "a/b", "b"] {
         scene
             .table
-            .run(&key(vhost, "c"), connect(1, FOR_EVER, None), 0);
+            .run(&key(scope, "c"), connect(1, FOR_EVER, None), 0);
     }
-    scene.table.drop_vhosts(|vhost| vhost != "a/b");
+    scene.table.drop_scopes(|scope| scope != "a/b");
     assert_eq!(
         scene
             .table
