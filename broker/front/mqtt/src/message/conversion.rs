@@ -15,9 +15,6 @@ const CORRELATION_DATA: &str = "x-correlation-id";
 /// The longest time to live that a queue takes: ten years.
 const EXPIRY_S_MAX: u32 = 315_360_000;
 
-/// The `type` of an AMQP 1.0 message whose body is still encoded, and the content type that says so.
-pub(super) const ENCODED_BODY: (&str, &str) = ("amqp-1.0", "message/vnd.rabbitmq.amqp");
-
 pub(super) fn properties(message: &Message, now_ms: impl FnOnce() -> i64) -> Properties {
     let published_ms = message.expires_at_ms.map(|_| now_ms());
     let expiry_s = published_ms.and_then(|now_ms| message.expiry_s(now_ms));
@@ -71,10 +68,7 @@ pub(super) fn properties(message: &Message, now_ms: impl FnOnce() -> i64) -> Pro
 /// The encoded MQTT properties of a message from another protocol.
 pub(super) fn forwarded(properties: &Properties) -> Bytes {
     let mut forwarded = Forwarded {
-        content_type: match properties.kind.as_deref() {
-            Some(kind) if kind == ENCODED_BODY.0 => Some(ENCODED_BODY.1),
-            _ => properties.content_type.as_deref(),
-        },
+        content_type: properties.content_type.as_deref(),
         correlation_data: properties.correlation_id.as_deref().map(str::as_bytes),
         ..Forwarded::default()
     };

@@ -9,8 +9,11 @@ use bytes::{Bytes, BytesMut};
 use mqtt_wire::Forwarded;
 use uuid::Uuid;
 
-use super::conversion::{ENCODED_BODY, scientific};
+use super::conversion::scientific;
 use crate::names;
+
+/// The content type of a body that is still encoded.
+const ENCODED_BODY: &str = "message/vnd.rabbitmq.amqp";
 
 /// The encoded MQTT properties. `exchange` is that of MQTT.
 pub(super) fn forwarded(sections: &Sections<'_>, exchange: &str) -> Bytes {
@@ -39,7 +42,7 @@ pub(super) fn forwarded(sections: &Sections<'_>, exchange: &str) -> Bytes {
         content_type: if sections.has_data() {
             properties.content_type
         } else {
-            Some(ENCODED_BODY.1)
+            Some(ENCODED_BODY)
         },
         response_topic: response_topic.as_deref(),
         correlation_data: correlation_data.as_deref(),
