@@ -57,6 +57,7 @@ fn answer(attach: &Attach<'_>) {
 
 /// A message that parses is stored, and comes back with the same end. Any skeleton that is accepted makes a valid message.
 pub(crate) fn message(data: &[u8]) -> bool {
+    amqp10_wire::message::request(data).ok();
     let (skeleton, payload) = data.split_at(data.len() / 2);
     if let Ok(sections) = Sections::parse_skeleton(skeleton, payload) {
         let mut bare = BytesMut::new();
@@ -67,7 +68,6 @@ pub(crate) fn message(data: &[u8]) -> bool {
     let Ok(sections) = Sections::parse(&whole) else {
         return false;
     };
-    sections.value().ok();
     let (skeleton, payload) = sections.split(&whole);
     let mut bare = BytesMut::new();
     let stored = Sections::parse_skeleton(&skeleton, &payload).expect("a stored message parses");

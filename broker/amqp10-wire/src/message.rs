@@ -86,16 +86,6 @@ impl<'a> Sections<'a> {
         self.data_sections > 0
     }
 
-    /// The checked value of a body that is one `amqp-value`.
-    pub fn value(&self) -> Result<Value<'a>, Invalid> {
-        match value::read_checked(&mut self.part(self.body.clone()))? {
-            Value::Described(body) if body.descriptor().code(&NAMES) == Some(VALUE.into()) => {
-                Ok(body.value())
-            }
-            _ => Err(Invalid::Expected("an amqp-value as the body")),
-        }
-    }
-
     /// The skeleton and the payload of a whole message. `whole` holds the parsed bytes. Mostly nothing is copied.
     pub fn split(&self, whole: &Bytes) -> (Bytes, Bytes) {
         let cut = |at: usize| (whole.slice(self.skeleton_at..at), whole.slice(at..));
@@ -209,6 +199,24 @@ impl<'a> Sections<'a> {
         }
         Ok(())
     }
+}
+
+/// The properties and the checked `amqp-value` of a management request. RabbitMQ's Python client puts a null body first, so
+/// the sections may come in any order.
+pub fn request(mut bytes: &[u8]) -> Result<(Properties<'_>, Value<'_>), Invalid> {
+    let (mut sections, mut body) = (Sections::default(), Value::Null);
+    while !bytes.is_empty() {
+        match section_code(bytes)? {
+            DATA | SEQUENCE => return Err(Invalid::Expected("an amqp-value as the body")),
+            VALUE => {
+                if let Value::Described(section) = value::read_checked(&mut bytes)? {
+                    body = section.value();
+                }
+            }
+            code => sections.take_metadata(code, &mut bytes)?,
+        }
+    }
+    Ok((sections.properties, body))
 }
 
 /// Whether `payload` is a body in its encoding, perhaps with a footer.

@@ -58,9 +58,15 @@ const OVERFLOW: Rule = Rule::Word(
 const MODE: Rule = Rule::Word(&["default", "lazy"], |mode| {
     format!("\"unsupported queue mode '{mode}'\"")
 });
-const LOCATOR: Rule = Rule::Word(&["client-local", "balanced"], |_| {
-    "invalid_queue_locator_arg".to_owned()
-});
+/// The last three are old names that RabbitMQ still takes, and that its Go client sends. They do not place a queue.
+const LOCATORS: &[&str] = &[
+    "client-local",
+    "balanced",
+    "random",
+    "least-leaders",
+    "min-masters",
+];
+const LOCATOR: Rule = Rule::Word(LOCATORS, |_| "invalid_queue_locator_arg".to_owned());
 
 /// Queue types, by the names that RabbitMQ's errors give them.
 const CLASSIC: &str = "rabbit_classic_queue";

@@ -212,6 +212,42 @@ pub fn route(
     })
 }
 
+/// Whether [`route`] has nothing to check or to change in these properties.
+pub(crate) fn is_plain(properties: &Properties) -> bool {
+    let has_copies = |headers: &Table| headers.get(CC).or_else(|| headers.get(BCC)).is_some();
+    properties.user_id.is_none()
+        && properties.expiration.is_none()
+        && properties.reply_to.as_deref() != Some(direct_reply::NAME)
+        && !properties.headers.as_ref().is_some_and(has_copies)
+}
+
+/// As [`route`], for [plain](is_plain) properties and a route to queues that it has allowed before.
+pub(crate) fn along(
+    client: &Client,
+    to: &Arc<routing::Routed>,
+    (exchange, routing_key): Address,
+    properties: &Properties,
+    content: Content,
+) -> Result<Routed, Error> {
+    let message = Message {
+        exchange,
+        routing_key,
+        properties: content.properties,
+        body: content.body,
+        persistent: properties.is_persistent(),
+        priority: properties.priority,
+        ..Message::default()
+    };
+    checks::check(&client.front, to, &message)?;
+    Ok(Routed {
+        to: to.clone(),
+        is_unroutable: false,
+        replies: Vec::new(),
+        message,
+        returned: None,
+    })
+}
+
 /// Refuses a publish to a queue that a restore is filling. A channel without confirms would not hear the queue's refusal.
 #[inline]
 pub fn check_not_restoring(client: &Client, to: &routing::Routed) -> Result<(), Error> {
@@ -286,7 +322,11 @@ fn take_tokens(client: &Client, keys: &mut Vec<&str>) -> Vec<Token> {
 }
 
 /// Consecutive publishes to one place share its name.
-fn address(last: &mut Address, exchange: &str, routing_key: &str) -> (Arc<str>, Arc<str>) {
+pub(crate) fn address(
+    last: &mut Address,
+    exchange: &str,
+    routing_key: &str,
+) -> (Arc<str>, Arc<str>) {
     let (last_exchange, last_key) = last;
     if **last_exchange != *exchange {
         *last_exchange = exchange.into();

@@ -36,6 +36,7 @@ pub struct Publisher {
     last_address: Address,
     tally: PublishTally,
     is_cut_off: bool,
+    trusts_known_routes: bool,
     /// Since the last [`Self::flush`].
     published: u64,
     unroutable: u64,
@@ -48,8 +49,18 @@ impl Publisher {
             last_address: Address::default(),
             tally: client.front.metrics.publishes.tally(&client.vhost),
             is_cut_off: false,
+            trusts_known_routes: false,
             published: 0,
             unroutable: 0,
+        }
+    }
+
+    /// This one does not check the rights again for an exchange and a key that it has routed in the virtual host as it is.
+    /// So its front must replace it after each change of a token or an ACL.
+    pub fn trusting_known_routes(client: &Client) -> Self {
+        Self {
+            trusts_known_routes: true,
+            ..Self::new(client)
         }
     }
 
@@ -106,20 +117,33 @@ impl Publisher {
                 return Err(publish::Error::TooLarge { what, bytes, max }.into());
             }
         }
-        let method = basic::Publish {
-            exchange: message.exchange.into(),
-            routing_key: message.routing_key.into(),
-            ..basic::Publish::default()
-        };
         let content = Content {
             properties,
             body: message.body,
         };
-        let sender = Sender {
-            last_address: &mut self.last_address,
-            reply_token: None,
+        let (exchange, routing_key) = (message.exchange, message.routing_key);
+        let known = match self.trusts_known_routes && publish::is_plain(message.properties) {
+            true => self.routes.known(&client.vhost(), exchange, routing_key),
+            false => None,
         };
-        let mut routed = publish::route(client, &mut self.routes, sender, &method, content)?;
+        let mut routed = match known.filter(|to| !to.queues.is_empty() && to.histories.is_empty()) {
+            Some(to) => {
+                let address = publish::address(&mut self.last_address, exchange, routing_key);
+                publish::along(client, to, address, message.properties, content)?
+            }
+            None => {
+                let method = basic::Publish {
+                    exchange: exchange.into(),
+                    routing_key: routing_key.into(),
+                    ..basic::Publish::default()
+                };
+                let sender = Sender {
+                    last_address: &mut self.last_address,
+                    reply_token: None,
+                };
+                publish::route(client, &mut self.routes, sender, &method, content)?
+            }
+        };
         if !is_confirmed {
             publish::check_not_restoring(client, &routed.to)?;
         } else if self.is_cut_off && !routed.is_complete_on_any_image() {

@@ -12,7 +12,8 @@ const FOOT: &[u8] = b"\x00\x53\x78\xc1\x01\x00";
 
 #[test]
 fn the_bare_message_comes_back_byte_for_byte_with_its_body_stored_once() {
-    let cases: [(&[&[u8]], &[&[u8]]); 7] = [
+    type Parts<'a> = &'a [&'a [u8]];
+    let cases: [(Parts<'_>, Parts<'_>); 7] = [
         (&[FIRST], &[b"abc"]),
         (&[b"\x00\x53\x75\xa0\x00"], &[]),
         (&[FIRST, FOOT], &[b"abc"]),
@@ -56,7 +57,9 @@ fn sections_are_found_in_place() {
         sections.application_properties.get("k"),
         Some(Value::U32(0))
     );
-    assert_eq!(sections.value(), Ok(Value::String("hi")));
+    let expected = Ok((sections.properties, Value::String("hi")));
+    assert_eq!(request(&whole), expected);
+    assert_eq!(request(&[TEXT, BARE].concat()), expected);
 }
 
 #[test]

@@ -32,7 +32,7 @@ pub struct Attached<'a> {
 }
 
 pub enum Node<'a> {
-    /// A `detach` with the reason follows.
+    /// A `detach` with the reason follows. The answer has neither terminus, or `go-amqp` 1.5 would take it for a success.
     Refused,
     AsAsked,
     /// A source that the client named, with the filters that are applied.
@@ -88,14 +88,22 @@ pub fn begin(out: &mut BytesMut, channel: u16, windows: &Windows, handle_max: u3
 }
 
 pub fn attach(out: &mut BytesMut, channel: u16, asked: &Attach<'_>, answer: &Attached<'_>) {
-    let source = asked.source.unwrap_or_default().terminus;
-    let target = asked.target.unwrap_or_default().terminus;
+    let is_refused = matches!(answer.node, Node::Refused);
+    let source = asked
+        .source
+        .filter(|_| !is_refused)
+        .unwrap_or_default()
+        .terminus;
+    let target = asked
+        .target
+        .filter(|_| !is_refused)
+        .unwrap_or_default()
+        .terminus;
     frame::write(out, Kind::Amqp, channel, 0x12, |to| {
         to.string(asked.name)
             .uint(asked.handle)
             .bool(!asked.is_receiver);
         to.value(Value::U8(answer.sender_settles as u8));
-        let is_refused = matches!(answer.node, Node::Refused);
         let is_second = asked.receiver_settles_second && (asked.is_receiver || is_refused);
         to.value(Value::U8(is_second.into()));
         if asked.is_receiver {

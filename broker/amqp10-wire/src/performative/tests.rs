@@ -60,7 +60,7 @@ fn an_error_names_the_field() {
 }
 
 #[test]
-fn a_refused_link_gets_its_own_terminus_back_and_none_of_the_broker() {
+fn a_refused_link_gets_no_terminus() {
     let mut asked = BytesMut::new();
     Writer::new(&mut asked).composite(0x12, |to| {
         to.string("name").uint(5).bool(true).null().null();
@@ -90,8 +90,7 @@ fn a_refused_link_gets_its_own_terminus_back_and_none_of_the_broker() {
         (told.name, told.handle, told.is_receiver),
         ("name", 5, false)
     );
-    assert_eq!(told.source, None);
-    assert_eq!(told.target.unwrap().terminus.address, Some("mine"));
+    assert_eq!((told.source, told.target), (None, None));
 }
 
 #[test]

@@ -303,7 +303,10 @@ impl Connection {
     }
 
     fn deadline(&mut self) -> Option<Instant> {
-        let (has_output, listens) = (!self.cx.out.is_empty(), self.listens());
+        // Deliveries behind a shut window hold memory as those behind a full socket do.
+        let has_output =
+            !self.cx.out.is_empty() || self.sessions.values().any(Session::is_congested);
+        let listens = self.listens();
         let slow = self
             .pace
             .deadline(&self.cx.client.front, has_output, listens);

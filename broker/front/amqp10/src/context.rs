@@ -61,7 +61,7 @@ impl Context {
     ) -> Self {
         Self {
             out: BytesMut::new(),
-            publisher: Publisher::new(&client),
+            publisher: Publisher::trusting_known_routes(&client),
             waiting_bytes: MemoryCharge::of(&client.front.waiting_bytes),
             client: Arc::new(client),
             config,

@@ -5,6 +5,7 @@
 
 mod annotations;
 mod inbound;
+mod of_mqtt;
 mod outbound;
 mod values;
 

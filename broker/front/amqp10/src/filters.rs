@@ -13,6 +13,9 @@ use machine::value::{Table, Value as Argument};
 use crate::convert;
 use crate::fault::Fault;
 
+const VALUES: &str = "x-stream-filter";
+const MATCH_UNFILTERED: &str = "x-stream-match-unfiltered";
+
 #[derive(Default)]
 pub(crate) struct Filters<'a> {
     /// The entries of the set that apply.
@@ -62,13 +65,11 @@ impl<'a> Filters<'a> {
                 _ => (STREAM_OFFSET, text(value)?),
             },
             (b"filter", Value::List(values) | Value::Array(values)) => (
-                "x-stream-filter",
+                VALUES,
                 Argument::Array(values.iter().filter_map(text).collect()),
             ),
-            (b"filter", _) => ("x-stream-filter", text(value)?),
-            (b"match-unfiltered", Value::Bool(is)) => {
-                ("x-stream-match-unfiltered", Argument::Bool(is))
-            }
+            (b"filter", _) => (VALUES, Argument::Array(vec![text(value)?])),
+            (b"match-unfiltered", Value::Bool(is)) => (MATCH_UNFILTERED, Argument::Bool(is)),
             _ => return None,
         };
         if self.arguments.contains_key(name) {
@@ -79,6 +80,17 @@ impl<'a> Filters<'a> {
         }
         self.arguments.insert(name.to_owned(), argument);
         Some(())
+    }
+
+    /// An empty filter value counts as none, as in RabbitMQ. Its Go client publishes such values.
+    fn values(&self) -> Option<Filter> {
+        let mut arguments = self.arguments.clone();
+        if arguments.get(MATCH_UNFILTERED) == Some(&Argument::Bool(true))
+            && let Some(Argument::Array(values)) = arguments.get_mut(VALUES)
+        {
+            values.push(Argument::String(String::new()));
+        }
+        Filter::of(&arguments)
     }
 
     /// What the consumer reads.
@@ -97,7 +109,7 @@ impl<'a> Filters<'a> {
         };
         Ok(Selection {
             start: self.start_ms.map_or(start, Start::Time),
-            filter: Filter::of(&self.arguments),
+            filter: self.values(),
             predicate: (!self.expressions.is_empty()).then(|| Predicate::new(admits)),
         })
     }

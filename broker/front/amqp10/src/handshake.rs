@@ -138,7 +138,7 @@ impl Shake<'_> {
 
         let size_max = front.security.limits().amqp_login_bytes_max;
         let size_max = size_max.map_or(LOGIN_FRAME_BYTES, |bytes| bytes.min(LOGIN_FRAME_BYTES_MAX));
-        let init = self.frame(Kind::Sasl, size_max).await?;
+        let init = self.sasl_frame(size_max).await?;
         let Ok(Request::Init {
             mechanism,
             mut response,
@@ -152,7 +152,7 @@ impl Shake<'_> {
         let late_response;
         if mechanism == "PLAIN" && response.is_none() {
             sasl::write_empty_challenge(&mut self.out);
-            late_response = self.frame(Kind::Sasl, size_max).await?;
+            late_response = self.sasl_frame(size_max).await?;
             if let Ok(Request::Response(given)) = Request::parse(&late_response) {
                 response = Some(given);
             }
@@ -172,6 +172,14 @@ impl Shake<'_> {
         self.pending.inspect(|pending| pending.finish());
         sasl::write_outcome(&mut self.out, Code::Ok);
         Ok((login, mechanism))
+    }
+
+    async fn sasl_frame(&mut self, size_max: u32) -> Result<Bytes, Stop> {
+        let frame = self.frame(Kind::Sasl, size_max).await;
+        if let Err(Stop::Refused(_)) = frame {
+            sasl::write_outcome(&mut self.out, Code::Auth);
+        }
+        frame
     }
 
     fn refuse_login(&mut self, why: &str) -> Stop {

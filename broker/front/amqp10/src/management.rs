@@ -9,7 +9,7 @@ mod queues;
 use std::borrow::Cow;
 
 use amqp_wire::{ReplyCode, ShortStr, Table};
-use amqp10_wire::message::{APPLICATION_PROPERTIES, Properties, Sections, VALUE};
+use amqp10_wire::message::{self, APPLICATION_PROPERTIES, Properties, VALUE};
 use amqp10_wire::{Condition, Error, Items, Value, Writer, address};
 use broker_queue::Caller;
 use broker_vhost::Error as Refusal;
@@ -75,19 +75,18 @@ impl<'a> Request<'a> {
             let text = format!("a management request has at most {REQUEST_BYTES_MAX} bytes");
             return Err(Condition::MessageSizeExceeded.because(text));
         }
-        let sections = Sections::parse(message)?;
+        let (properties, body) = message::request(message)?;
         let Properties {
             message_id: id,
             subject: Some(method),
             to: Some(target),
             reply_to: Some("$me"),
             ..
-        } = sections.properties
+        } = properties
         else {
             let text = "a management request has its method in 'subject', its path in 'to', and '$me' in 'reply-to'";
             return Err(Condition::InvalidField.because(text));
         };
-        let body = sections.value()?;
         Ok(Self {
             id,
             method,

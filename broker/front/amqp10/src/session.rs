@@ -177,6 +177,10 @@ impl Session {
         self.publishers > 0
     }
 
+    pub(crate) fn is_congested(&self) -> bool {
+        self.outbox.is_congested()
+    }
+
     pub(crate) fn unfinished_bytes(&self) -> usize {
         self.unfinished_bytes
     }

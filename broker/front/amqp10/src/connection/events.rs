@@ -84,7 +84,7 @@ impl Connection {
         }
         // Publishes along a known route are not checked again.
         cx.flush();
-        cx.publisher = Publisher::new(&cx.client);
+        cx.publisher = Publisher::trusting_known_routes(&cx.client);
         let mut ended = Vec::new();
         for (channel, session) in &mut self.sessions {
             if let Err(error) = session.check_rights(&cx.client) {

@@ -11,12 +11,9 @@ use bytes::{Bytes, BytesMut};
 use uuid::Uuid;
 
 use super::annotations::{History, Names};
+use super::of_mqtt::OfMqtt;
 use super::values::{distinct, milliseconds, write_field};
 use super::{ENCODED_BODY, URN};
-
-/// Headers in which the stored form of an MQTT message has its response topic, and correlation data that is no short string.
-const MQTT_REPLY_TO: &str = "x-reply-to-topic";
-const MQTT_CORRELATION: &str = "x-correlation-id";
 
 /// What the queue says about one delivery.
 #[derive(Clone, Copy, Default)]
@@ -28,22 +25,23 @@ pub(crate) struct Occasion {
 }
 
 /// A message of another protocol.
-struct Foreign<'a> {
+struct Foreign {
     stored: Stored,
     headers: Table,
-    /// Given if it was published by MQTT.
-    mqtt_exchange: Option<&'a str>,
 }
 
 /// Appends all sections of the message.
 #[inline]
 pub(crate) fn write(message: &Packed, occasion: Occasion, mqtt_exchange: &str, out: &mut BytesMut) {
     let (head, payload) = message.open();
+    let of_mqtt = message.original(Original::MQTT).and_then(OfMqtt::parse);
     let header = Header {
         durable: head.is_persistent(),
         priority: head.priority,
-        ttl_ms: (head.expiration.filter(|_| !head.has_died()))
-            .map(|ms| ms.try_into().unwrap_or(u32::MAX)),
+        ttl_ms: (head
+            .expiration
+            .filter(|_| !head.has_died() && of_mqtt.is_none()))
+        .map(|ms| ms.try_into().unwrap_or(u32::MAX)),
         first_acquirer: !occasion.redelivered && occasion.delivery_count == 0 && !head.has_died(),
         delivery_count: occasion.delivery_count,
     };
@@ -62,8 +60,18 @@ pub(crate) fn write(message: &Packed, occasion: Occasion, mqtt_exchange: &str, o
         });
         return sections.write_bare(payload, out);
     }
-    let mqtt_exchange = message.original(Original::MQTT).map(|_| mqtt_exchange);
-    let foreign = Foreign::new(Bytes::copy_from_slice(head.properties), mqtt_exchange);
+    if let Some(of_mqtt) = of_mqtt {
+        Writer::new(out).descriptor(ANNOTATIONS).map(|to| {
+            let names = history.write(to, &head);
+            of_mqtt.write_annotations(to, &names);
+        });
+        of_mqtt.write_properties(mqtt_exchange, out);
+        Writer::new(out)
+            .descriptor(DATA)
+            .value(Value::Binary(payload));
+        return;
+    }
+    let foreign = Foreign::new(Bytes::copy_from_slice(head.properties));
     Writer::new(out).descriptor(ANNOTATIONS).map(|to| {
         let names = history.write(to, &head);
         foreign.write_annotations(to, &names);
@@ -96,21 +104,19 @@ pub(crate) fn with_sections(
         return look(&sections);
     }
     let mut metadata = BytesMut::new();
-    Foreign::new(
-        message.properties.clone(),
-        original(Original::MQTT).map(|_| mqtt_exchange),
-    )
-    .write_properties(&mut metadata);
+    match original(Original::MQTT).and_then(|of| OfMqtt::parse(&of.metadata)) {
+        Some(of_mqtt) => of_mqtt.write_properties(mqtt_exchange, &mut metadata),
+        None => Foreign::new(message.properties.clone()).write_properties(&mut metadata),
+    }
     look(&Sections::parse_metadata(&metadata).unwrap_or_default())
 }
 
-impl<'a> Foreign<'a> {
-    fn new(properties: Bytes, mqtt_exchange: Option<&'a str>) -> Self {
+impl Foreign {
+    fn new(properties: Bytes) -> Self {
         let mut stored = Stored::parse(properties).unwrap_or_default();
         Self {
             headers: stored.headers.take().unwrap_or_default(),
             stored,
-            mqtt_exchange,
         }
     }
 
@@ -132,11 +138,11 @@ impl<'a> Foreign<'a> {
             let is_used = match name {
                 TYPE => kind.is_some(),
                 "x-cc" => copies.is_some(),
-                MQTT_REPLY_TO | MQTT_CORRELATION => self.mqtt_exchange.is_some(),
+
                 _ => false,
             };
             if name.starts_with("x-") && name.is_ascii() && !is_used && !taken.has(name) {
-                self.write_header(to.symbol(name), field);
+                write_field(to.symbol(name), field);
             }
         }
     }
@@ -144,18 +150,12 @@ impl<'a> Foreign<'a> {
     /// The properties, and the other simple headers as application properties.
     fn write_properties(&self, out: &mut BytesMut) {
         let stored = &self.stored;
-        let reply_to = match (
-            self.mqtt_exchange,
-            self.headers.get(MQTT_REPLY_TO).and_then(Field::as_text),
-        ) {
-            (Some(exchange), Some(key)) => Some(address::of_exchange(exchange, key)),
-            _ => stored.reply_to.as_deref().map(address::of_queue),
-        };
+        let reply_to = stored.reply_to.as_deref().map(address::of_queue);
         let properties = Properties {
             message_id: identifier(stored.message_id.as_deref()),
             user_id: stored.user_id.as_deref().map(str::as_bytes),
             reply_to: reply_to.as_deref(),
-            correlation_id: self.correlation_id(),
+            correlation_id: identifier(stored.correlation_id.as_deref()),
             content_type: stored
                 .content_type
                 .as_deref()
@@ -177,35 +177,13 @@ impl<'a> Foreign<'a> {
             Writer::new(out)
                 .descriptor(APPLICATION_PROPERTIES)
                 .map(|to| {
-                    entries.for_each(|(name, field)| self.write_header(to.string(name), field));
+                    entries.for_each(|(name, field)| write_field(to.string(name), field));
                 });
-        }
-    }
-
-    /// MQTT's correlation data is binary.
-    fn correlation_id(&self) -> Value<'_> {
-        let id = identifier(self.stored.correlation_id.as_deref());
-        match (self.mqtt_exchange, id, self.headers.get(MQTT_CORRELATION)) {
-            (Some(_), Value::String(text), _) => Value::Binary(text.as_bytes()),
-            (Some(_), Value::Null, Some(Field::LongStr(bytes) | Field::Binary(bytes))) => {
-                Value::Binary(bytes)
-            }
-            _ => id,
-        }
-    }
-
-    /// MQTT's user properties are text of any length.
-    fn write_header(&self, to: &mut Writer<'_>, field: &Field) {
-        match self.mqtt_exchange.and_then(|_| field.as_text()) {
-            Some(text) => {
-                to.string(text);
-            }
-            None => write_field(to, field),
         }
     }
 }
 
-fn identifier(id: Option<&str>) -> Value<'_> {
+pub(super) fn identifier(id: Option<&str>) -> Value<'_> {
     let uuid = id
         .and_then(|id| id.strip_prefix(URN))
         .filter(|uuid| uuid.len() == uuid::fmt::Hyphenated::LENGTH);

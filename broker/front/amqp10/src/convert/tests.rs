@@ -153,7 +153,7 @@ fn an_encoded_body_survives_a_trip_through_amqp_0_9_1() {
     };
     let out = delivered(&republished, Occasion::default());
     assert_eq!(
-        Sections::parse(&out).unwrap().value(),
+        amqp10_wire::message::request(&out).map(|(_, body)| body),
         Ok(Value::String("text"))
     );
 
@@ -273,14 +273,25 @@ fn a_message_of_amqp_0_9_1_gets_the_sections_of_rabbitmqs_table() {
 
 #[test]
 fn a_message_of_mqtt_has_its_response_topic_and_binary_correlation_data() {
+    let (mut forwarded, mut metadata) = (BytesMut::new(), BytesMut::new());
+    let properties = mqtt_wire::Forwarded {
+        response_topic: Some("a/b"),
+        correlation_data: Some(b"id"),
+        ..Default::default()
+    };
+    properties.write(&mut forwarded);
+    mqtt_wire::Metadata {
+        forwarded: &forwarded,
+        ..Default::default()
+    }
+    .write(&mut metadata);
     let stored = Stored {
         headers: headers([("x-reply-to-topic", "a.b".into())]),
-        correlation_id: Some("id".into()),
         ..Stored::default()
     };
     let original = Some(Original {
         protocol: Original::MQTT,
-        metadata: Bytes::new(),
+        metadata: metadata.freeze(),
     });
     let out = delivered(
         &Message {

@@ -117,6 +117,9 @@ fn removed(messages: u64) -> Response {
 /// `queue` is `None` for a requester of direct replies.
 fn described(client: &Client, status: u16, declared: &Declared, queue: Option<&Queue>) -> Response {
     let arguments = queue.map(|queue| values::to_wire(&queue.arguments));
+    // An exclusive queue is stored as transient. RabbitMQ's clients declare it as durable, and expect that back.
+    let is_durable =
+        queue.is_some_and(|queue| queue.durable || queue.exclusive == Some(client.owner.id()));
     let is_exclusive = queue.is_none_or(|queue| queue.exclusive.is_some());
     Response::with(status, |to| {
         to.map(|to| {
@@ -125,8 +128,7 @@ fn described(client: &Client, status: u16, declared: &Declared, queue: Option<&Q
             to.string("message_count")
                 .value(Value::U64(declared.messages));
             to.string("consumer_count").uint(declared.consumers);
-            to.string("durable")
-                .bool(queue.is_some_and(|queue| queue.durable));
+            to.string("durable").bool(is_durable);
             to.string("auto_delete")
                 .bool(queue.is_none_or(|queue| queue.auto_delete));
             to.string("exclusive").bool(is_exclusive);

@@ -22,6 +22,7 @@ use machine::metadata::image::QueueKind;
 use tokio::time::timeout;
 
 use super::Session;
+use super::detach::Remains;
 use super::operation::Done;
 use crate::context::Context;
 use crate::fault::Fault;
@@ -109,7 +110,10 @@ impl Session {
         };
         let role = match node.and_then(|node| self.role(cx, &asked, node)) {
             Ok(role) => role,
-            Err(fault) => return self.decline(cx, attach, fault),
+            Err(fault) => {
+                Remains::of_temporary(temporary).clear_unawaited(cx);
+                return self.decline(cx, attach, fault);
+            }
         };
         let (name, handle) = (attach.name.to_owned(), attach.handle);
         self.links.insert(

@@ -24,6 +24,13 @@ pub(crate) struct Remains {
 }
 
 impl Remains {
+    pub(super) fn of_temporary(queue: Option<Arc<Queue>>) -> Self {
+        Self {
+            temporary: queue.into_iter().collect(),
+            ..Self::default()
+        }
+    }
+
     fn is_empty(&self) -> bool {
         self.temporary.is_empty() && self.auto_delete.is_empty()
     }
@@ -45,7 +52,7 @@ impl Remains {
     }
 
     /// Nobody waits for the answer.
-    fn clear_unawaited(mut self, cx: &Context) {
+    pub(super) fn clear_unawaited(mut self, cx: &Context) {
         self.auto_delete.clear();
         if !self.is_empty() {
             cx.operations
