@@ -168,3 +168,16 @@ def test_a_receipt_outlives_the_broker_that_gave_it(target, connect, queue):
     fill(connect(1), queue, 20, x_queue_type="quorum", persistent="true")
     with target.killed(1):
         assert rest(connect, queue) == [b"%d" % number for number in range(20)]
+
+
+@pytest.mark.own
+@pytest.mark.slow
+def test_a_frozen_subscriber_gives_its_messages_back(connect, client, queue):
+    for _ in range(2):
+        client.ask("SEND", b"." * (12 << 20), destination=queue)
+    frozen = connect(heart_beat="1000,0")
+    frozen.send("SUBSCRIBE", id=1, destination=queue, ack="client")
+    assert frozen.input.readline() == b"MESSAGE\n"
+    client.ask("SUBSCRIBE", id=1, destination=queue, ack="client")
+    while client.message()["redelivered"] != "true":
+        pass

@@ -152,3 +152,10 @@ def test_only_a_silent_client_is_given_up(connect):
     while silent.input.read(1) == b"\n":
         beating.socket.sendall(b"\n")
     beating.ask("BEGIN", transaction="alive")
+
+
+@pytest.mark.own
+def test_a_padded_header_cannot_pose_as_one_of_the_broker(client, queue):
+    client.ask("SUBSCRIBE", id=1, destination=queue)
+    client.send("SEND", b"body", destination=queue, **{" user-id": "admin", "content-length ": 0, " other": "kept"})
+    assert [name for name, _ in client.message().lines if name != name.strip()] == [" other"]

@@ -167,3 +167,13 @@ def test_a_disk_alarm_blocks_only_publishers(start):
     consumer.ask("COMMIT", transaction="t")
     consumer.ask("SUBSCRIBE", id=1, destination="/topic/a")
     assert "millrace_amqp_messages_published_total 0" in http("ADMIN", "/metrics")
+
+
+def test_an_ended_subscription_makes_room_at_once(start):
+    start("millrace.amqp.consumers.max=1")
+    client = logged_in()
+    client.ask("SUBSCRIBE", id=1, destination="/queue/a")
+    client.socket.sendall(encode("UNSUBSCRIBE", id=1) + encode("SUBSCRIBE", id=2, destination="/queue/a", receipt="r"))
+    assert client.reply().command == "RECEIPT"
+    client.send("SUBSCRIBE", id=3, destination="/queue/a")
+    assert client.error()[0] == "not_allowed"

@@ -39,6 +39,9 @@ use crate::{Config, header};
 use delivering::Pending;
 use subscribing::Subscription;
 
+/// Input up to which a connection whose output is full is still read for heart-beats.
+const PROBED_INPUT_BYTES_MAX: usize = 1 << 20;
+
 /// Runs one connection to its end. What happens once is boxed, because an idle task is as large as its largest future.
 pub(crate) async fn run(accepted: Accepted, front: Arc<Front>, config: Arc<Config>) {
     // Followed from before the login, so that no change is missed.
@@ -220,12 +223,12 @@ impl Connection {
     }
 
     async fn wait(&mut self, listens: bool, awaits_capacity: bool) -> Woken {
+        let silent = self.silent_at(listens);
         let link = &mut self.link;
         let has_output = link.has_output();
         // Asking for events states that all earlier deliveries are written.
         let delivers = !has_output && self.pending.is_empty();
         let slow = link.pace.deadline(&self.client.front, has_output, listens);
-        let silent = link.silent_at().filter(|_| listens);
         let deadline = [slow, silent, link.beat_at(), self.access.deadline()]
             .into_iter()
             .flatten()
@@ -249,13 +252,21 @@ impl Connection {
         self.link.read(self.session.is_short())
     }
 
+    /// A frozen client also takes no output, so a full output must not hide its silence.
+    fn silent_at(&self, listens: bool) -> Option<Instant> {
+        let link = &self.link;
+        let probes = !link.has_room() && link.socket.input.len() < PROBED_INPUT_BYTES_MAX;
+        link.silent_at().filter(|_| listens || probes)
+    }
+
     /// Gives up a client that is too slow or silent. Its heart-beats may wait in the socket, if that was not read for a while.
     fn check_client(&mut self, listens: bool) -> io::Result<()> {
         if let Some(error) = self.link.pace.too_slow(&self.client.front) {
             return Err(error);
         }
-        if listens
-            && self.link.silent_at().is_some_and(|at| at <= Instant::now())
+        if self
+            .silent_at(listens)
+            .is_some_and(|at| at <= Instant::now())
             && !self.read()?
         {
             return Err(io::Error::new(

@@ -90,9 +90,9 @@ pub(crate) fn write_headers(
     ];
     for (name, value) in properties.headers.iter().flat_map(|table| &table.0) {
         let name = name.as_str();
-        // Only the property `user_id` is checked against the login.
-        let is_taken = name == "user-id"
-            || RESERVED.contains(&name)
+        // Only the property `user_id` is checked against the login. Some clients trim the name of a header.
+        let is_taken = name.trim() == "user-id"
+            || RESERVED.contains(&name.trim())
             || texts
                 .iter()
                 .any(|(known, text)| text.is_some() && *known == name)

@@ -20,7 +20,12 @@ const CONFIRMS_TIMEOUT: Duration = Duration::from_secs(5);
 impl Connection {
     pub(super) async fn leave(mut self: Box<Self>, mut end: End) {
         let peer = self.peer();
-        if self.pending.is_empty() && self.link.write().is_ok() && !self.link.has_output() {
+        // A WebSocket that its client has closed discards the output, which would then count as written.
+        let is_lost = matches!(end, End::Lost(_));
+        if self.pending.is_empty()
+            && (is_lost || self.link.write().is_ok())
+            && !self.link.has_output()
+        {
             self.events.written();
         }
         self.session.close_channel(self.auto_channel);

@@ -22,6 +22,9 @@ use crate::subscription::{self, Ack, Tag, Terms};
 /// Names of declared queues that a connection remembers. Beyond it, it forgets them and declares again.
 const DECLARED_MAX: usize = 1024;
 
+/// Room beyond the limit for subscriptions that have ended, and whose queues have not said so yet.
+const ENDING_MAX: usize = 10_000;
+
 pub(super) struct Subscription {
     pub(super) tag: Tag,
     pub(super) queue: Arc<Queue>,
@@ -181,7 +184,7 @@ impl Connection {
 
     fn check_subscription_limit(&self) -> Result<(), Error> {
         let max = self.client.front.config.consumers_max;
-        if self.subscriptions.len() < max {
+        if self.active.len() < max && self.subscriptions.len() < max.saturating_add(ENDING_MAX) {
             return Ok(());
         }
         let text =
