@@ -71,6 +71,7 @@ impl Serving {
             listeners,
             stop,
         } = parts;
+        let plugin_listeners = Vec::from_iter(sockets.plugins().into_iter().map(Into::into));
         let security = Security::start(
             &config,
             &config.security,
@@ -231,8 +232,7 @@ impl Serving {
             )
         });
         let amqp = Arc::new(amqp);
-        let (kafka_front, amqp_connections) =
-            (Arc::clone(&kafka), amqp.metrics.connections.clone());
+        let (kafka_front, counts) = (Arc::clone(&kafka), amqp.metrics.clone());
         let figures_survey = broker_stats::Survey::start(broker_stats::Parts {
             is_sampling: config.setting("millrace.console").map(str::trim) != Some("off"),
             metadata: metadata.clone(),
@@ -245,7 +245,7 @@ impl Serving {
             publishes: amqp.metrics.publishes.clone(),
             connections: Box::new(move || broker_stats::Connections {
                 kafka: kafka_front.connections() as u64,
-                amqp: amqp_connections.get().try_into().unwrap_or(0),
+                amqp: u64::try_from(counts.connections_of_all_protocols()).unwrap_or(0),
             }),
             dir: data_dir.path().to_owned(),
             stop: stop.clone(),
@@ -274,14 +274,15 @@ impl Serving {
         }
         let (shovels, shovelling) = links::shovels(&amqp, &outbound, &mesh, &figures, &stop);
         fronts.spawn(shovelling);
-        let survey = management::Survey::start(management::Parts {
+        let survey = management::Parts {
             mesh: mesh.clone(),
             queues: queues.clone(),
             figures,
             connections: amqp.metrics.clone(),
             dir: data_dir.path().to_owned(),
             began: Instant::now(),
-        });
+        };
+        let survey = management::Survey::with_listeners(survey, plugin_listeners);
         let management = management::Api::new(amqp, survey).with_shovels(shovels.clone());
         let (rabbit_links, linking) = links::rabbit(&shovels, &queues, &management, &stop);
         fronts.spawn(linking);

@@ -1,6 +1,9 @@
 //! The listening sockets of a broker, bound before anything else starts, so that a port in use is
 //! found while nothing is changed yet.
 
+use std::net::SocketAddr;
+
+use api::listener::Plugin;
 use broker_auth::{Bound, Listeners};
 use broker_config::listener::{NamedEndpoint, QueueProtocol};
 use broker_net::{self as net, BindError};
@@ -36,6 +39,15 @@ impl Sockets {
     pub fn port(&self, name: &str) -> Option<u16> {
         let (_, bound) = self.0.iter().find(|(endpoint, _)| endpoint.name == name)?;
         Some(bound.first()?.local_addr().ok()?.port())
+    }
+
+    /// The listeners for MQTT and STOMP that no front has taken yet, each with whether it has TLS.
+    pub(super) fn plugins(&self) -> Vec<(Plugin, bool, SocketAddr)> {
+        let shown = self.0.iter().filter_map(|(endpoint, bound)| {
+            let (plugin, address) = (endpoint.plugin()?, bound.first()?.local_addr().ok()?);
+            Some((plugin, endpoint.protocol.has_tls(), address))
+        });
+        shown.collect()
     }
 
     /// The sockets of every listener of one kind, without those for MQTT and STOMP.

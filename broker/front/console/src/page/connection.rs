@@ -1,4 +1,4 @@
-//! The connections of both protocols. A user without the tag `monitoring` sees its own.
+//! The connections of all protocols. A user without the tag `monitoring` sees its own.
 
 use api::admin::KafkaConnections;
 use axum::http::Method;
@@ -14,11 +14,11 @@ use crate::view::{
 };
 use crate::visit::Visit;
 
-const COLUMNS: &str = "name,user,node,state,connected_at,user_provided_name,client_properties.product,client_properties.version";
+const COLUMNS: &str = "name,protocol,user,node,state,connected_at,user_provided_name,client_properties.client_id,client_properties.product,client_properties.version";
 
 struct Connection {
     address: Span,
-    protocol: &'static str,
+    protocol: String,
     user: String,
     client: String,
     broker: String,
@@ -36,19 +36,21 @@ pub(super) fn list(visit: &Visit) -> Result<Page> {
         let (name, user) = (at(of, "/name"), at(of, "/user"));
         let client = [
             "/user_provided_name",
+            "/client_properties/client_id",
             "/client_properties/product",
             "/client_properties/version",
         ]
         .map(|part| at(of, part))
         .join(" ");
+        let protocol = at(of, "/protocol");
         Connection {
             address: Span::whole(name.split(' ').next().unwrap_or_default())
                 .link(Link::to("connection").with("name", &name)),
-            protocol: "AMQP",
             broker: broker_of(&at(of, "/node")),
             is_blocked: at(of, "/state") == "blocked",
             since_ms: at(of, "/connected_at").parse().unwrap_or(visit.now_ms),
-            searched: format!("amqp {name} {user} {client}"),
+            searched: format!("{} {name} {user} {client}", protocol.to_lowercase()),
+            protocol,
             user,
             client,
         }
@@ -61,7 +63,7 @@ pub(super) fn list(visit: &Visit) -> Result<Page> {
         .filter(|of| visit.access.is(Role::Monitoring) || of.user == visit.user.login.name)
         .map(|of| Connection {
             address: Span::whole(&of.address),
-            protocol: "Kafka",
+            protocol: "Kafka".to_owned(),
             client: format!("{} {}", of.client_id, of.software),
             broker: format!("Broker {}", of.broker),
             is_blocked: false,
@@ -79,7 +81,7 @@ pub(super) fn list(visit: &Visit) -> Result<Page> {
                 of.is_blocked.then(|| Span::badge(Tone::Bad, "blocked"))
             ]
         })
-        .text("Protocol", |of| Span::tag(of.protocol))
+        .text("Protocol", |of| Span::tag(&of.protocol))
         .text("User", |of| of.user.clone())
         .text("Client", |of| Span::excerpt(of.client.trim(), 80))
         .text("To", |of| Span::whole(&of.broker))
@@ -96,6 +98,7 @@ pub(super) fn show(visit: &Visit) -> Result<Page> {
     let (name, connection) = named(visit)?;
     let number = |pointer| at(&connection, pointer).parse::<i64>().ok();
     let texts = [
+        ("Protocol", "/protocol"),
         ("User", "/user"),
         ("Virtual host", "/vhost"),
         ("State", "/state"),
