@@ -3,6 +3,7 @@
 import os
 
 import rabbitmq_amqp_python_client as client
+from rabbitmq_amqp_python_client.qpid.proton._utils import SendException
 
 
 class Handler(client.AMQPMessagingHandler):  # type: ignore[misc]
@@ -32,6 +33,10 @@ except StopIteration:
 assert received == [b"hello"], received
 
 management.unbind(binding)
-assert publisher.publish(client.Message(body=b"nobody")).remote_state == client.OutcomeState.RELEASED
+try:
+    publisher.publish(client.Message(body=b"nobody"))
+    raise AssertionError("a message without a route was accepted")
+except SendException as refusal:
+    assert refusal.state == client.OutcomeState.RELEASED
 management.delete_queue("python")
 environment.close()
