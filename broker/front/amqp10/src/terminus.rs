@@ -203,7 +203,7 @@ impl Resolver {
             .get(name)
             .map(|found| found.internal);
         let (name, vhost) = (name.to_owned(), self.client.vhost.clone());
-        let found = found.or(name.is_empty().then_some(false));
+        let found = found.or_else(|| name.is_empty().then_some(false));
         found.ok_or_else(|| topology::Error::NoExchange { name, vhost }.into())
     }
 

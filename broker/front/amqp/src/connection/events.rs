@@ -26,7 +26,7 @@ pub(super) enum Pending {
         by_client: bool,
     },
     TimedOut(ChannelId, Consumer, u64),
-    Reply(Reply),
+    Reply(Box<Reply>),
 }
 
 impl Connection {

@@ -47,7 +47,9 @@ impl Connection {
     }
 
     pub(super) fn replies_arrived(&mut self, replies: Vec<Reply>) {
-        self.pending.extend(replies.into_iter().map(Pending::Reply));
+        let replies = replies.into_iter().map(Box::new);
+        self.pending
+            .extend(replies.map(Box::new).map(Pending::Reply));
     }
 
     /// Hands a reply to its channel, unless its consumer is gone.
