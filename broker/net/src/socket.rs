@@ -15,7 +15,7 @@ use tokio::io::AsyncWriteExt as _;
 use tokio::time::timeout;
 
 use super::{Reader, Stream, Writer};
-pub use upgrade::Service;
+pub use upgrade::{LOCAL_PAGES, Service};
 pub use websocket::Messages;
 use websocket::WebSocket;
 

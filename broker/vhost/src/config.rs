@@ -63,6 +63,8 @@ pub struct Config {
     pub anonymous: Option<Credentials>,
     /// `millrace.websocket.allowed.origins`: the sites whose pages may open a WebSocket. Empty: all.
     pub websocket_origins: Vec<String>,
+    /// `millrace.amqp.guest.loopback`.
+    pub has_loopback_guest: bool,
     /// `default.replication.factor`: of the topics that stream queues make.
     pub replication_factor: i16,
     /// `millrace.amqp.product` and `millrace.amqp.version`: what clients read in the server properties
@@ -97,6 +99,7 @@ impl Default for Config {
             default_queue_type: None,
             anonymous: None,
             websocket_origins: Vec::new(),
+            has_loopback_guest: false,
             replication_factor: 1,
             product: wire.product,
             version: wire.version,
@@ -170,6 +173,7 @@ impl Config {
                 .map(|kind| kind.trim().to_owned())
                 .filter(|kind| kind != "classic"),
             anonymous: anonymous(broker),
+            has_loopback_guest: broker.is_set("millrace.amqp.guest.loopback"),
             websocket_origins: text("millrace.websocket.allowed.origins", String::new())
                 .split(',')
                 .map(|origin| origin.trim().to_owned())

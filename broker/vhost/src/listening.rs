@@ -59,7 +59,15 @@ pub fn open_service<'a>(
         let (local, mut certificate) = (stream.local, stream.certificate());
         let mut socket = Socket::new(stream);
         if origin.listener.is_websocket {
-            let origins = &front.config.websocket_origins;
+            let (config, local_pages) =
+                (&front.config, [broker_net::socket::LOCAL_PAGES.to_owned()]);
+            // Any page in a browser on this machine could log in as the guest.
+            let reaches_guest =
+                config.has_loopback_guest && origin.address.ip().to_canonical().is_loopback();
+            let origins = match &config.websocket_origins[..] {
+                [] if reaches_guest => &local_pages,
+                listed => listed,
+            };
             let upgraded = socket.upgrade(&service, origins).await?;
             socket = upgraded.socket;
             certificate = certificate.filter(|_| !upgraded.is_cross_site);

@@ -83,7 +83,9 @@ def test_a_certificate_logs_in_but_not_for_a_page_of_another_site(start, tls):
     client.ask("SEND", destination="/topic/a", user_id="certified")
     assert "millrace_stomp_connections 1" in http("ADMIN", "/metrics")
     assert web_login(tls, None).startswith("CONNECTED")
-    assert "send the headers 'login' and 'passcode'" in web_login(tls, "https://elsewhere.example")
+    assert "send the headers 'login' and 'passcode'" in web_login(tls, "https://localhost:3000")
+    with pytest.raises(websocket.WebSocketBadStatusException, match="403"):
+        web_login(tls, "https://elsewhere.example")
 
 
 def test_only_a_listed_origin_opens_a_websocket(start, tls):

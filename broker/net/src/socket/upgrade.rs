@@ -1,10 +1,13 @@
 //! The HTTP request that opens a WebSocket (RFC 6455, section 4), and its answer.
 
+use std::net::IpAddr;
+
 use tungstenite::Error;
 use tungstenite::error::ProtocolError;
 use tungstenite::handshake::derive_accept_key;
 use tungstenite::handshake::machine::TryParse as _;
 use tungstenite::handshake::server::{Request, create_response};
+use tungstenite::http::Uri;
 use tungstenite::http::{HeaderName, StatusCode, header};
 
 const PATH: &str = "/ws";
@@ -36,6 +39,9 @@ pub(super) struct Refusal {
     pub(super) status: StatusCode,
     pub(super) reason: String,
 }
+
+/// As the only entry of a list of origins, it admits the pages of this machine.
+pub const LOCAL_PAGES: &str = "local pages";
 
 /// `None` until the request is whole. An empty list of `origins` admits every page.
 pub(super) fn answer(
@@ -88,7 +94,12 @@ fn values(request: &Request, name: HeaderName) -> impl Iterator<Item = &[u8]> {
 /// Returns whether the request is cross-site. Only browsers must send `Origin`, so a request without it passes.
 fn check_origin(request: &Request, origins: &[String]) -> Result<bool, Refusal> {
     let mut given = values(request, header::ORIGIN);
-    if origins.is_empty() {
+    let is_local_only = origins == [LOCAL_PAGES];
+    if is_local_only && !values(request, header::ORIGIN).all(is_local) {
+        let reason = "only pages from localhost may connect; list others in millrace.websocket.allowed.origins";
+        return Err(Refusal::new(StatusCode::FORBIDDEN, reason));
+    }
+    if origins.is_empty() || is_local_only {
         // Libraries name the listener itself. It serves no page, so no browser does.
         let host = values(request, header::HOST).next().unwrap_or_default();
         let own = [b"https://", host].concat();
@@ -103,6 +114,15 @@ fn check_origin(request: &Request, origins: &[String]) -> Result<bool, Refusal> 
     }
     let reason = "the origin of the page is not in millrace.websocket.allowed.origins";
     Err(Refusal::new(StatusCode::FORBIDDEN, reason))
+}
+
+fn is_local(origin: &[u8]) -> bool {
+    let uri = Uri::try_from(origin).unwrap_or_default();
+    let host = uri.host().unwrap_or_default().trim_matches(['[', ']']);
+    host.eq_ignore_ascii_case("localhost")
+        || host
+            .parse()
+            .is_ok_and(|address: IpAddr| address.is_loopback())
 }
 
 fn choose_subprotocol(

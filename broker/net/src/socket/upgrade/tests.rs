@@ -78,6 +78,25 @@ fn only_listed_origins_pass() {
 }
 
 #[test]
+fn only_pages_of_this_machine_are_local() {
+    for page in [
+        "http://localhost:5173",
+        "https://127.0.0.1",
+        "http://[::1]:80",
+    ] {
+        assert_eq!(from_origin(page, &[LOCAL_PAGES]), Ok(true), "{page}");
+    }
+    for page in [
+        "http://localhost.example",
+        "null",
+        "local pages",
+        "http://10.0.0.1",
+    ] {
+        assert_eq!(from_origin(page, &[LOCAL_PAGES]), Err(403), "{page}");
+    }
+}
+
+#[test]
 fn without_a_list_every_other_origin_is_cross_site() {
     assert_eq!(from_origin("https://broker:15676", &[]), Ok(false));
     for other in [
