@@ -3,15 +3,17 @@
 import contextlib
 import os
 import shutil
+import socket
 import ssl
 import subprocess
+import time
 
 import cluster
 import pytest
 import targets
-from amqp10 import CLOSE, FLOW
+from amqp10 import CLOSE, END, FLOW, TRANSFER
 from targets import HERE, HOST, START_DEADLINE_S, eventually
-from wire import ACCEPTED, message
+from wire import ACCEPTED, MODIFIED, by_symbol, message
 
 pytestmark = [pytest.mark.own, pytest.mark.slow]
 OFFSET = int(os.environ["PORT_OFFSET"]) + 10
@@ -110,3 +112,29 @@ def test_a_renewed_token_outlives_the_first(tmp_path, dial, credentials):
         assert session.manage("PUT", "/queues/q", {})[0] == 201
         session.manage("PUT", "/auth/tokens", token(3600, "forger"))
         assert renewed.ending().what == (CLOSE, "amqp:unauthorized-access")
+
+
+def test_a_slow_reader_of_a_large_message_is_not_idle(tmp_path, dial):
+    with configured(tmp_path, {"millrace.amqp.heartbeat.s": 3}) as (target, _):
+        connection = opened(dial(target))
+        connection.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 65536)
+        session = connection.session()
+        session.manage("PUT", "/queues/q", {})
+        session.sender("/queues/q").fill([message(bytes(15 << 20))])
+        session.receiver("/queues/q").grant(1)
+        slow_until = time.monotonic() + 4.5
+        while (frame := connection.read()).code != TRANSFER or frame.fields[5]:
+            assert frame.code != CLOSE
+            connection.send_body(0, b"")
+            time.sleep(0.1 * (time.monotonic() < slow_until))
+
+
+def test_the_annotations_of_one_disposition_are_bounded(tmp_path, dial):
+    with configured(tmp_path, {}) as (target, _):
+        connection = opened(dial(target))
+        session = connection.session()
+        session.manage("PUT", "/queues/q", {})
+        session.sender("/queues/q").fill([message(b"x")] * 100)
+        deliveries = session.receiver("/queues/q").take(100)
+        session.settle(deliveries[0], MODIFIED, False, False, by_symbol({f"x-{number}": True for number in range(3000)}), last=deliveries[-1])
+        assert connection.ending().what == (END, "amqp:resource-limit-exceeded")

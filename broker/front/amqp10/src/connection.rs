@@ -344,6 +344,7 @@ impl Connection {
         self.alive_at = match self.pause {
             Some(Pause::Output) => self.alive_at.max(self.sent_at),
             _ if !self.listens() => now,
+            _ if !self.cx.has_room() => self.alive_at.max(self.sent_at),
             _ => self.alive_at,
         };
         if is_due(self.silent_at()) {

@@ -200,7 +200,14 @@ impl Session {
             frame::seal(&mut cx.out, start);
             self.windows.send();
         } else {
-            let payload = cx.out.split_off(start).freeze().slice(TRANSFER_BYTES..);
+            // After a split the output is copied at its next write, so the smaller part is copied.
+            let payload = if bytes < start {
+                let payload = bytes::Bytes::copy_from_slice(&cx.out[start + TRANSFER_BYTES..]);
+                cx.out.truncate(start);
+                payload
+            } else {
+                cx.out.split_off(start).freeze().slice(TRANSFER_BYTES..)
+            };
             self.continue_message(
                 cx,
                 Rest {

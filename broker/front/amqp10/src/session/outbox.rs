@@ -51,6 +51,8 @@ impl Item {
                 .iter()
                 .map(|of| of.message.encoded().len() + ITEM_BYTES)
                 .sum(),
+            // A client can ask for any number of them behind a shut window.
+            Self::Notice(_) => ITEM_BYTES,
             _ => 0,
         }
     }

@@ -13,6 +13,11 @@ use crate::convert;
 /// The annotation of a `modified` that names the time of the next delivery.
 const DELIVERY_TIME: &str = "x-opt-delivery-time";
 
+/// Bytes of the annotations of one disposition, counted once for each delivery that it names.
+const MODIFIED_BYTES_MAX: usize = 4 << 20;
+/// What each annotation counts beside its name and its value.
+const ANNOTATION_BYTES: usize = 64;
+
 impl Session {
     #[inline]
     pub(super) fn settle(
@@ -80,6 +85,18 @@ fn give_back(cx: &mut Context, receipts: Vec<Receipt>, told: Told<'_>) -> Result
         return Ok(());
     }
     let annotations: Vec<Annotation> = entries.pairs().filter_map(annotation).collect();
+    let size = |of: &Annotation| of.name.len() + of.encoded.len() + ANNOTATION_BYTES;
+    if annotations
+        .iter()
+        .map(size)
+        .sum::<usize>()
+        .saturating_mul(receipts.len())
+        > MODIFIED_BYTES_MAX
+    {
+        return Err(Condition::ResourceLimitExceeded.because(format!(
+ "the annotations of a disposition take more than {MODIFIED_BYTES_MAX} bytes over all its deliveries; settle fewer at once"
+ )));
+    }
     let retry_at_ms = match entries.get(DELIVERY_TIME) {
         Some(Value::Timestamp(ms)) => Some(ms),
         other => other
