@@ -19,6 +19,7 @@ TITLES = {
     "Transactions": r"transaction|millrace\.transaction\.",
     "Consumer groups": r"group\.|offsets?\.|millrace\.(group|lag)\.",
     "AMQP connections": r"millrace\.amqp\.",
+    "MQTT, STOMP and WebSockets": r"millrace\.(mqtt|stomp|websocket)\.",
     "Schema registry": r"millrace\.registry\.",
     "Management API": r"millrace\.(management|definitions)\.",
     "Queues": r"millrace\.queue\.",

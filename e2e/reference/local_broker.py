@@ -13,6 +13,7 @@ import cluster
 
 DEADLINE_S = 60
 PEER_PORT = 7644
+PLUGIN_PORTS = (1883, 1888, 15865, 15875)
 MANIFEST = pathlib.Path(__file__).with_name("cluster.yaml")
 STANDBY = MANIFEST.with_name("standby.yaml")
 
@@ -26,9 +27,9 @@ class Ports(NamedTuple):
 
 def free_offset() -> int:
     """Keeps every port below 32768, where the system's ports for outgoing connections begin."""
-    for offset in range(16_100, 17_000, 10):
+    for offset in range(16_200, 16_890, 10):
         with contextlib.suppress(OSError):
-            for port in (*Ports(), PEER_PORT):
+            for port in (*Ports(), PEER_PORT, *PLUGIN_PORTS):
                 socket.create_server(("127.0.0.1", port + offset)).close()
             return offset
     sys.exit("no ports are free for a local broker")
@@ -39,7 +40,7 @@ def running(binary: str, *flags: str) -> Iterator[Ports]:
     offset = free_offset()
     with (
         tempfile.TemporaryDirectory() as folder,
-        cluster.running(binary, pathlib.Path(folder, "data"), "-f", MANIFEST, "--port-offset", offset, *flags, cwd=pathlib.Path(folder)),
+        cluster.running(binary, pathlib.Path(folder, "data"), "-f", MANIFEST, "--port-offset", offset, *cluster.plugin_ports(offset), *flags, cwd=pathlib.Path(folder)),
     ):
         yield Ports(*(port + offset for port in Ports()))
 

@@ -22,6 +22,7 @@ TITLES = {
     "Dead letters": r"dead_letter_|queue_dropped_|queue_held_",
     "Disk and logs": r"disk_|log_",
     "Kafka clients": r"kafka_",
+    "MQTT and STOMP clients": r"mqtt_|stomp_",
     "Queues": r"queues?_",
     "Schema checks and ledgers": r"checks_|ledger_",
     "Security": r"access_|audit_|certificate_|logins_",

@@ -143,6 +143,7 @@ descriptions:
   socket.request.max.bytes: Maximum size of one Kafka request.
   telemetry.max.bytes: Maximum bytes of metrics in one PushTelemetry request.
 
+  millrace.mqtt.sessions.max: Lasting MQTT sessions of the cluster. Each partition of the sessions' topic takes an equal share.
   millrace.amqp.anonymous.login.password: Password of `millrace.amqp.anonymous.login.user`.
   millrace.amqp.anonymous.login.user: User for clients that log in with the mechanism `ANONYMOUS`. Without it, the broker does not offer that mechanism.
   millrace.amqp.channel.max: Maximum number of channels on one connection.

@@ -4,19 +4,19 @@ descriptions:
   millrace_amqp_channels: Open channels.
   millrace_amqp_channels_opened_total: Channels opened.
   millrace_amqp_connection_errors_total: Connections that the broker closed because of an error.
-  millrace_amqp_connections: Open connections.
+  millrace_amqp_connections: Open connections of AMQP 0-9-1 and 1.0. The metrics of messages, consumers and logins below also count MQTT and STOMP.
   millrace_amqp_connections_opened_total: Connections that completed the handshake.
   millrace_amqp_consumers: Consumers on the connections to this broker.
   millrace_amqp_logins_refused_total: Logins refused for a wrong user name or password.
   millrace_amqp_messages_acknowledged_total: Deliveries that clients acknowledged.
-  millrace_amqp_messages_confirmed_total: Publishes confirmed with `basic.ack`.
+  millrace_amqp_messages_confirmed_total: Publishes that were confirmed to their clients.
   millrace_amqp_messages_delivered_total: Messages delivered, to consumers or by `basic.get`.
   millrace_amqp_messages_delivered_without_ack_total: Messages delivered to consumers with automatic acknowledgement.
   millrace_amqp_messages_got_total: Messages delivered by `basic.get`.
   millrace_amqp_messages_got_without_ack_total: Messages delivered by `basic.get` with automatic acknowledgement.
   millrace_amqp_messages_published_total: Messages that clients published.
   millrace_amqp_messages_redelivered_total: Deliveries with the redelivered flag.
-  millrace_amqp_messages_refused_total: Publishes refused with `basic.nack`.
+  millrace_amqp_messages_refused_total: Publishes that were refused, such as by `basic.nack`.
   millrace_amqp_messages_rejected_total: Deliveries that clients rejected without requeue.
   millrace_amqp_messages_requeued_total: Deliveries that clients requeued.
   millrace_amqp_messages_returned_total: Mandatory messages returned to the publisher as unroutable.

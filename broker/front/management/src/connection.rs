@@ -156,7 +156,10 @@ fn shown(image: &Image, connection: &Connection) -> Value {
         "send_oct": activity.sent_bytes,
     });
     if connection.protocol.as_deref() == Some("AMQP 1-0") {
-        shown["container_id"] = shown["client_properties"]["container_id"].clone();
+        let container = shown.pointer("/client_properties/container_id").cloned();
+        if let Some(fields) = shown.as_object_mut() {
+            fields.insert("container_id".to_owned(), container.unwrap_or_default());
+        }
     }
     shown
 }

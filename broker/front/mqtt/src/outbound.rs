@@ -60,9 +60,12 @@ struct Flight<R> {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Stage {
-    AwaitsPubAck,
-    AwaitsPubRec,
-    AwaitsPubComp,
+    /// It waits for its PUBACK.
+    Unacknowledged,
+    /// It waits for its PUBREC.
+    Unreceived,
+    /// It waits for its PUBCOMP.
+    Released,
 }
 
 /// A message that is to be sent.
@@ -161,9 +164,9 @@ impl<R> Outbound<R> {
         self.reserved.retain(|stored| stored.id != id);
         self.is_changed |= is_exact;
         let stage = if is_exact {
-            Stage::AwaitsPubRec
+            Stage::Unreceived
         } else {
-            Stage::AwaitsPubAck
+            Stage::Unacknowledged
         };
         self.flights.push(Flight {
             id,
@@ -175,12 +178,12 @@ impl<R> Outbound<R> {
 
     /// PUBACK. Returns the receipt to settle.
     pub(crate) fn acknowledged(&mut self, id: u16) -> Option<R> {
-        self.remove(id, Stage::AwaitsPubAck)
+        self.remove(id, Stage::Unacknowledged)
     }
 
     /// A PUBREC with an error, which ends the delivery. Returns the receipt to settle.
     pub(crate) fn refused(&mut self, id: u16) -> Option<R> {
-        self.remove(id, Stage::AwaitsPubRec)
+        self.remove(id, Stage::Unreceived)
     }
 
     /// PUBREC. Returns whether the id is known, and the receipt to settle once the session is saved.
@@ -193,12 +196,12 @@ impl<R> Outbound<R> {
         }
         let mut flights = self.flights.iter_mut();
         let Some(flight) =
-            flights.find(|flight| flight.id == id && flight.stage != Stage::AwaitsPubAck)
+            flights.find(|flight| flight.id == id && flight.stage != Stage::Unacknowledged)
         else {
             return (false, None);
         };
-        self.is_changed |= flight.stage == Stage::AwaitsPubRec;
-        flight.stage = Stage::AwaitsPubComp;
+        self.is_changed |= flight.stage == Stage::Unreceived;
+        flight.stage = Stage::Released;
         if flight.mark != 0 && flight.receipt.is_some() {
             let excess = (self.recent_marks.len() + 1).saturating_sub(2 * usize::from(self.window));
             self.recent_marks.drain(..excess);
@@ -209,7 +212,7 @@ impl<R> Outbound<R> {
 
     /// PUBCOMP. It needs no save: a repeated PUBREL does no harm.
     pub(crate) fn completed(&mut self, id: u16) {
-        self.remove(id, Stage::AwaitsPubComp);
+        self.remove(id, Stage::Released);
     }
 
     /// Whether a lasting session must be saved before the client gets more output.
@@ -225,11 +228,11 @@ impl<R> Outbound<R> {
         let exact = self
             .flights
             .iter()
-            .filter(|flight| flight.stage != Stage::AwaitsPubAck);
+            .filter(|flight| flight.stage != Stage::Unacknowledged);
         let flights = exact.map(|flight| Stored {
             id: flight.id,
             mark: flight.mark,
-            is_released: flight.stage == Stage::AwaitsPubComp,
+            is_released: flight.stage == Stage::Released,
         });
         Saved {
             flights: self.reserved.iter().copied().chain(flights).collect(),
@@ -250,7 +253,7 @@ impl<R> Outbound<R> {
             id: stored.id,
             mark,
             receipt: None,
-            stage: Stage::AwaitsPubComp,
+            stage: Stage::Released,
         });
     }
 

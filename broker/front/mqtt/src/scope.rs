@@ -1,4 +1,4 @@
-//! A virtual host as the internal topics name it: `INDEX:NAME`, with the index of the metadata at which it was created.
+//! A virtual host as the internal topics name it: `REVISION:NAME`, with the revision of the metadata at which it was created.
 //!
 //! A virtual host that is deleted and created again is another scope, and so inherits no session and no retained message.
 

@@ -264,7 +264,7 @@ pub struct Vhost {
     /// Queues with a lower id are older than this virtual host. It is 0 if the virtual host was created below level 10.
     #[serde(default, skip_serializing_if = "super::topology::sources::is_unknown")]
     pub first_queue_id: u64,
-    /// The log index at which it was created, or 0 if that was below level 10.
+    /// The revision at which it was created, or 0 if that was below level 10.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub created_at: u64,
 }

@@ -69,13 +69,14 @@ pub(super) fn create(
         .into_iter()
         .map(|replicas| Arc::new(partition::fresh(image, replicas)))
         .collect();
+    let internal = is_internal_at(image, &name);
     image.topics.insert(
         id,
         Arc::new(Topic {
             due_up_to_ms: None,
             id,
             name: Arc::clone(&name),
-            internal: is_internal(&name),
+            internal,
             partitions,
         }),
     );
@@ -107,6 +108,12 @@ pub fn is_internal(name: &str) -> bool {
             | MQTT_SESSIONS_TOPIC
             | MQTT_RETAINED_TOPIC
     )
+}
+
+/// As [`is_internal`], for a command. Brokers below level 10 do not know the topics of MQTT.
+pub(super) fn is_internal_at(image: &Image, name: &str) -> bool {
+    let is_of_mqtt = [MQTT_SESSIONS_TOPIC, MQTT_RETAINED_TOPIC].contains(&name);
+    is_internal(name) && (!is_of_mqtt || image.level >= super::feature::Level(10))
 }
 
 pub(super) fn delete(image: &mut Image, id: TopicId) -> Result<Reply, Refusal> {

@@ -268,7 +268,7 @@ async fn identify(
     let image = front.metadata.image();
     let by_certificate = matches!(claim, Claim::Certificate(_))
         .then(|| mapped(&image, "mqtt_default_vhosts", &login.name));
-    let vhost = (named_vhost.or(by_certificate.flatten()))
+    let vhost = (named_vhost.or_else(|| by_certificate.flatten()))
         .or_else(|| mapped(&image, "mqtt_port_to_vhost_mapping", &port.to_string()))
         .unwrap_or(&mqtt.config.vhost);
     let vhost = front.admit(&login, vhost).await.map_err(|text| {

@@ -101,7 +101,10 @@ impl Connection {
                     routed.is_unroutable &= !message.retain;
                     self.send(routed, number);
                 }
-                Err(violation) => outcome = outcome.and(self.refuse(number, violation)),
+                Err(violation) => {
+                    let refused = self.refuse(number, violation);
+                    outcome = outcome.and(refused);
+                }
             }
         }
         outcome

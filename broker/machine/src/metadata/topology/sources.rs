@@ -21,7 +21,7 @@ pub(super) fn first_queue_id(image: &Image) -> u64 {
 
 pub(super) fn created_at(image: &Image) -> u64 {
     match image.level >= VHOST_AGE_LEVEL {
-        true => image.index,
+        true => image.revision(),
         false => 0,
     }
 }

@@ -51,7 +51,7 @@ pub(super) fn declare(
     }
     let there = image.topic_names.get(asked.name.as_str());
     let there = there.and_then(|id| image.topics.get(id));
-    if topic::is_internal(&asked.name) || there.is_some_and(|topic| topic.internal) {
+    if topic::is_internal_at(image, &asked.name) || there.is_some_and(|topic| topic.internal) {
         return Err(Refusal::InvalidArgument(format!(
             "topic '{}' is the cluster's own and cannot be a queue",
             asked.name
