@@ -22,6 +22,12 @@ descriptions:
   millrace_amqp_messages_returned_total: Mandatory messages returned to the publisher as unroutable.
   millrace_amqp_messages_unroutable_total: Messages that were routed to no queue, whether returned or dropped.
   millrace_amqp_reads_coalesced_total: Socket reads that were held and gathered at least 8 publishes or acknowledgements.
+  millrace_mqtt_connection_errors_total: MQTT connections that the broker closed for an error, a takeover or an expired keep alive.
+  millrace_mqtt_connections: Open MQTT connections.
+  millrace_mqtt_messages_dropped_total: Messages that a subscriber did not get, because it was too slow for QoS 0 or takes only smaller packets.
+  millrace_mqtt_retained_messages: Retained messages of the cluster, as this broker has read them.
+  millrace_mqtt_wills_sent_total: Wills that this broker has published as the coordinator of their sessions.
+  millrace_stomp_connections: Open STOMP connections.
   millrace_amqp_replies_dropped_total: Direct replies dropped because the requester had disconnected or had too many replies waiting.
   millrace_access_denied_total: Requests that an ACL, a permission or a role denied.
   millrace_audit_events_dropped_total: Audit events that were not written, because the audit log was too slow or failed.

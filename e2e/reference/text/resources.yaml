@@ -3,13 +3,17 @@ descriptions:
   status.conditions: The [conditions](#conditions) of the resource, such as `Ready`.
   BrokerCluster spec.amqp.usersSecret.name: Name of the Secret.
   BrokerCluster spec.imagePullSecrets[].name: Name of the Secret.
-  BrokerCluster spec.listeners.amqp: The AMQP 0-9-1 listener.
+  BrokerCluster spec.listeners.amqp: The listener for AMQP 0-9-1 and 1.0.
   BrokerCluster spec.listeners.amqp.port: TCP port for AMQP clients.
   BrokerCluster spec.listeners.external[].certificate.issuerRef.name: &issuer Name of the issuer.
   BrokerCluster spec.listeners.kafka: The Kafka listener.
   BrokerCluster spec.listeners.kafka.port: TCP port for Kafka clients.
   BrokerCluster spec.listeners.management.port: TCP port of the management API.
+  BrokerCluster spec.listeners.mqtt.port: TCP port for MQTT clients.
   BrokerCluster spec.listeners.registry.port: TCP port of the schema registry.
+  BrokerCluster spec.listeners.stomp.port: TCP port for STOMP clients.
+  BrokerCluster spec.listeners.webMqtt.port: TCP port for MQTT over WebSockets.
+  BrokerCluster spec.listeners.webStomp.port: TCP port for STOMP over WebSockets.
   BrokerCluster spec.resources.limits: Resource limits of the broker container. The broker scales its buffers to the memory limit.
   BrokerCluster spec.resources.requests: Resource requests of the broker container.
   BrokerCluster spec.template.pod.sidecars[].resources.limits: Resource limits of the sidecar.

@@ -48,8 +48,7 @@ impl Connection {
 
     pub(super) fn replies_arrived(&mut self, replies: Vec<Reply>) {
         let replies = replies.into_iter().map(Box::new);
-        self.pending
-            .extend(replies.map(Box::new).map(Pending::Reply));
+        self.pending.extend(replies.map(Pending::Reply));
     }
 
     /// Hands a reply to its channel, unless its consumer is gone.
