@@ -1,20 +1,20 @@
 //! The sessions of one partition. Pure: it takes commands and the time, and returns effects.
-//!
-//! A session has up to four records, so that a step of QoS 2 does not write the subscriptions or the will again. A record's
-//! key is a letter for its kind and the session's key. A will that is due has a record of its own until it is sent.
 
+mod connecting;
+mod expiry;
+mod records;
 #[cfg(test)]
 mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use super::state::{Command, Flights, Life, Owner, Previous, Reply, Will, split};
+use super::state::{Command, Flights, Life, Owner, Previous, Reply, Will};
 use crate::config::FOR_EVER;
 use crate::subscriptions::Subscription;
+use records::{FLIGHTS, SUBSCRIPTIONS, WILL, decode, due_key, encode};
 
 /// How long an expired session is remembered. Its queue expires by itself, and must not be taken for a session until then.
 const EXPIRED_MS: i64 = 60_000;
@@ -22,20 +22,9 @@ const EXPIRED_MS: i64 = 60_000;
 /// What a session takes in memory beside its key and its encoded parts.
 const SESSION_BYTES: usize = 400;
 
-/// Sessions that one step ends, so that its records stay within a batch.
-const STEP_SESSIONS_MAX: usize = 256;
-const STEP_BYTES_MAX: usize = 256 << 10;
-
-const HEAD: char = 'h';
-const SUBSCRIPTIONS: char = 's';
-const FLIGHTS: char = 'f';
-const WILL: char = 'w';
-/// Followed by the connection's number in 16 hexadecimal digits.
-const DUE_WILL: char = 'd';
-
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Limits {
-    /// Of those that have an expiry.
+    /// Counts only the sessions that have an expiry.
     pub(super) sessions_max: usize,
     pub(super) bytes_max: usize,
 }
@@ -88,10 +77,10 @@ struct Head {
     connection: u64,
     /// What the owner found, for a repeated CONNECT. `None`: there was no record.
     is_resumed: Option<bool>,
-    /// It began without a record, and has saved no subscriptions yet.
+    /// The session began without a record, and has saved no subscriptions yet.
     is_unsaved: bool,
     expiry_s: u32,
-    /// Before the last CONNECT. 0 for a session that began with it.
+    /// The expiry before the last CONNECT. 0 for a session that began with it.
     former_expiry_s: u32,
     former_ends_at_ms: Option<i64>,
     /// Without an owner: when the will is due, and when the session ends.
@@ -147,35 +136,7 @@ impl Table {
         std::mem::take(&mut self.effects)
     }
 
-    /// Applies a stored record. `None` if it is not one of this table.
-    pub(super) fn load(&mut self, key: &str, value: Option<&[u8]>) -> Option<()> {
-        let (kind, key) = (key.chars().next()?, key.get(1..)?);
-        let part = Part::from(value.unwrap_or_default());
-        if kind == DUE_WILL {
-            let due = (
-                key.get(16..)?.into(),
-                u64::from_str_radix(key.get(..16)?, 16).ok()?,
-            );
-            match value {
-                Some(_) => self.due_wills.insert(due, part),
-                None => self.due_wills.remove(&due),
-            };
-        } else if value.is_some() || self.sessions.contains_key(key) {
-            // Compaction may leave a part before its head.
-            let session = self.sessions.entry(key.into()).or_default();
-            match (kind, value) {
-                (HEAD, None) => drop(self.sessions.remove(key)),
-                (HEAD, Some(head)) => session.head = decode(head)?,
-                (SUBSCRIPTIONS, _) => session.subscriptions = part,
-                (FLIGHTS, _) => session.flights = part,
-                (WILL, _) => session.will = part,
-                _ => return None,
-            }
-        }
-        Some(())
-    }
-
-    /// After the last [`Self::load`].
+    /// Builds the indexes and sends the due wills. Call it after the last [`Self::load`].
     pub(super) fn lead(&mut self) {
         for (key, session) in std::mem::take(&mut self.sessions) {
             self.put(key, session);
@@ -260,156 +221,6 @@ impl Table {
         }
     }
 
-    pub(super) fn next_deadline_ms(&self) -> Option<i64> {
-        self.deadlines.first().map(|(at_ms, _)| *at_ms)
-    }
-
-    /// Sends the wills and ends the sessions that are due, as many as fit a step.
-    pub(super) fn elapse(&mut self, now_ms: i64) {
-        let mut budget = Budget::default();
-        while let Some((_, key)) = self
-            .deadlines
-            .first()
-            .filter(|(at_ms, _)| *at_ms <= now_ms)
-            .cloned()
-            && let Some(mut session) = self.take(&key)
-        {
-            let has_room = budget.spend(&session);
-            if session.head.will_at_ms.take().is_some() {
-                self.send_will(&key, &mut session);
-                self.write_head(&key, &session);
-                self.put(key, session);
-            } else if self.is_held && session.head.expiry_s > 0 {
-                session.head.ends_at_ms = Some(now_ms + i64::from(session.head.expiry_s) * 1_000);
-                self.put(key, session);
-            } else {
-                self.erase(&key, session);
-            }
-            if !has_room {
-                return;
-            }
-        }
-    }
-
-    /// Disconnects the owners on brokers that do not serve, as many as fit a step. True if there may be more.
-    pub(super) fn drop_owners(&mut self, serves: impl Fn(Life) -> bool, now_ms: i64) -> bool {
-        let Some(life) = self.by_life.keys().copied().find(|life| !serves(*life)) else {
-            return false;
-        };
-        let (mut budget, mut connections) = (Budget::default(), Vec::new());
-        while let Some(key) = self.by_life.get(&life).and_then(BTreeSet::first).cloned()
-            && let Some(mut session) = self.take(&key)
-        {
-            let has_room = budget.spend(&session);
-            connections.push(session.head.connection);
-            self.disconnect(&key, &mut session, now_ms);
-            self.put(key, session);
-            if !has_room {
-                break;
-            }
-        }
-        self.effects.push(Effect::Evict { life, connections });
-        true
-    }
-
-    /// Forgets some sessions of a deleted virtual host, without their wills.
-    pub(super) fn drop_scopes(&mut self, exists: impl Fn(&str) -> bool) {
-        let mut from = String::new();
-        while let Some((key, _)) = self
-            .sessions
-            .range::<str, _>((
-                std::ops::Bound::Included(&*from),
-                std::ops::Bound::Unbounded,
-            ))
-            .next()
-        {
-            let (key, scope) = (key.clone(), split(key).0);
-            if exists(scope) {
-                from = format!("{scope}\u{1}");
-            } else if self.effects.len() >= STEP_SESSIONS_MAX {
-                return;
-            } else if let Some(session) = self.take(&key) {
-                self.erase(&key, session);
-            }
-        }
-    }
-
-    /// The answer to a CONNECT that changes nothing.
-    fn answer_early(
-        &self,
-        key: &str,
-        (owner, expiry_s): (Owner, u32),
-        is_forced: bool,
-        will_bytes: usize,
-    ) -> Option<Reply> {
-        let known = self.sessions.get(key);
-        let becomes_lasting =
-            expiry_s > 0 && known.is_none_or(|session| session.head.expiry_s == 0);
-        if becomes_lasting && self.lasting >= self.limits.sessions_max {
-            return Some(Reply::Full);
-        }
-        let Some(session) = known else {
-            return (self.bytes + will_bytes > self.limits.bytes_max).then_some(Reply::Full);
-        };
-        match session.head.owner {
-            Some(present) if present == owner => Some(Reply::Connected(session.previous())),
-            Some(present) if !is_forced => Some(Reply::InUse(present)),
-            // A late repeat, after the connection has ended.
-            None if session.head.connection == owner.connection => Some(Reply::Fenced),
-            // Known sessions have room beyond the limit, so that new ones do not lock them out.
-            _ => (will_bytes > 0 && self.bytes + will_bytes > 2 * self.limits.bytes_max)
-                .then_some(Reply::Full),
-        }
-    }
-
-    fn connect(
-        &mut self,
-        key: &Arc<str>,
-        mut head: Head,
-        clean_start: bool,
-        will: Part,
-        now_ms: i64,
-    ) -> Previous {
-        let found = self.take(key);
-        head.is_resumed = (clean_start || found.is_some()).then_some(false);
-        let mut session = found.unwrap_or_default();
-        if let Some(former) = session.head.owner {
-            self.disconnect(key, &mut session, now_ms);
-            self.effects.push(Effect::Evict {
-                life: former.life,
-                connections: vec![former.connection],
-            });
-        }
-        let is_due = |at_ms: Option<i64>| at_ms.is_some_and(|at_ms| at_ms <= now_ms);
-        let can_expire = !self.is_held || session.head.expiry_s == 0;
-        let has_ended = clean_start || (can_expire && is_due(session.head.ends_at_ms));
-        if has_ended || is_due(session.head.will_at_ms) {
-            self.send_will(key, &mut session);
-        }
-        if has_ended {
-            self.set(
-                SUBSCRIPTIONS,
-                key,
-                &mut session.subscriptions,
-                Part::default(),
-            );
-            self.set(FLIGHTS, key, &mut session.flights, Part::default());
-        } else {
-            head.is_resumed = head.is_resumed.map(|_| true);
-            head.is_unsaved = head.is_resumed.is_none() || session.head.is_unsaved;
-            head.former_expiry_s = session.head.expiry_s;
-            head.former_ends_at_ms = session.head.ends_at_ms;
-        }
-        let pending = session.head.will_at_ms.filter(|_| !session.will.is_empty());
-        session.cancelled_will = pending.map(|at_ms| Box::new((session.will.clone(), at_ms)));
-        self.set(WILL, key, &mut session.will, will);
-        session.head = head;
-        self.write_head(key, &session);
-        let previous = session.previous();
-        self.put(key.clone(), session);
-        previous
-    }
-
     fn save(
         &mut self,
         key: &str,
@@ -461,24 +272,6 @@ impl Table {
         self.write_head(key, session);
     }
 
-    /// Leaves the session as it was before its owner's CONNECT.
-    fn withdraw(&mut self, key: &str, session: &mut Session, now_ms: i64) {
-        let (will, will_at_ms) = session
-            .cancelled_will
-            .take()
-            .map(|cancelled| *cancelled)
-            .unzip();
-        self.set(WILL, key, &mut session.will, will.unwrap_or_default());
-        let head = &mut session.head;
-        (head.owner, head.expiry_s, head.will_at_ms) = (None, head.former_expiry_s, will_at_ms);
-        head.ends_at_ms = if head.expiry_s == 0 {
-            Some(now_ms)
-        } else {
-            head.former_ends_at_ms
-        };
-        self.write_head(key, session);
-    }
-
     fn send_will(&mut self, key: &Arc<str>, session: &mut Session) {
         let (Some(will), connection) = (decode(&session.will), session.head.connection) else {
             return;
@@ -493,17 +286,6 @@ impl Table {
             connection,
             will,
         });
-    }
-
-    fn erase(&mut self, key: &str, mut session: Session) {
-        for (kind, part) in [
-            (SUBSCRIPTIONS, &mut session.subscriptions),
-            (FLIGHTS, &mut session.flights),
-            (WILL, &mut session.will),
-        ] {
-            self.set(kind, key, part, Part::default());
-        }
-        self.write(format!("{HEAD}{key}"), None);
     }
 
     fn with_owned(
@@ -554,51 +336,4 @@ impl Table {
             .extend(session.deadline_ms().map(|at_ms| (at_ms, key.clone())));
         self.sessions.insert(key, session);
     }
-
-    fn set(&mut self, kind: char, key: &str, part: &mut Part, new: Part) {
-        if *part != new {
-            self.write(
-                format!("{kind}{key}"),
-                (!new.is_empty()).then(|| new.to_vec()),
-            );
-            *part = new;
-        }
-    }
-
-    fn write_head(&mut self, key: &str, session: &Session) {
-        self.write(format!("{HEAD}{key}"), Some(encode(&session.head).into()));
-    }
-
-    fn write(&mut self, key: String, value: Option<Vec<u8>>) {
-        self.effects.push(Effect::Write { key, value });
-    }
-}
-
-/// What one step has written.
-#[derive(Default)]
-struct Budget {
-    sessions: usize,
-    bytes: usize,
-}
-
-impl Budget {
-    /// Whether the step has room for another session after this one.
-    fn spend(&mut self, session: &Session) -> bool {
-        self.sessions += 1;
-        self.bytes += session.will.len();
-        self.sessions < STEP_SESSIONS_MAX && self.bytes < STEP_BYTES_MAX
-    }
-}
-
-fn due_key(key: &str, connection: u64) -> String {
-    format!("{DUE_WILL}{connection:016x}{key}")
-}
-
-fn encode(value: &impl Serialize) -> Part {
-    // These types always serialise.
-    serde_json::to_vec(value).unwrap_or_default().into()
-}
-
-fn decode<T: DeserializeOwned>(part: &[u8]) -> Option<T> {
-    (!part.is_empty()).then(|| serde_json::from_slice(part).ok())?
 }

@@ -2,7 +2,7 @@ use broker_auth::Author;
 use model::BrokerId;
 
 use super::*;
-use crate::sessions::state::key;
+use crate::sessions::state::{key, split};
 
 /// A table, its log, and the wills that it has sent.
 struct Scene {
