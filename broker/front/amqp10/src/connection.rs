@@ -48,7 +48,7 @@ struct Connection {
     /// The client has sent `close`. The operations of its sessions have until then.
     close_by: Option<Instant>,
     received_at: Instant,
-    /// When the client last showed that it lives, or could not because nobody listened.
+    /// The start of the idle timeout: the client's last activity, or the last time that the broker was not reading.
     alive_at: Instant,
     sent_at: Instant,
     received_bytes: u64,
@@ -180,7 +180,7 @@ impl Connection {
         match woken {
             Woken::Readable(ready) => {
                 ready.and_then(|()| self.read())?;
-                // What queues said meanwhile goes out with the answers.
+                // Events that queues have sent meanwhile go out with the answers.
                 if self.cx.out.is_empty() {
                     self.hear(events.try_recv());
                 }
@@ -222,7 +222,7 @@ impl Connection {
         }
     }
 
-    /// Grants credit, delivers, and writes what the socket takes. The answer is whether the queues have capacity.
+    /// Grants credit, delivers, and writes what the socket takes. Returns whether the queues have capacity.
     fn output(&mut self) -> io::Result<bool> {
         let cx = &mut self.cx;
         cx.flush();
@@ -275,7 +275,7 @@ impl Connection {
         has_capacity: bool,
     ) -> Woken {
         let (reads, has_room) = (self.listens() && self.cx.has_room(), self.pace.has_room());
-        // Asking the queues again states that all they gave is written.
+        // Asking for events states that all earlier deliveries are written.
         let delivers = self.cx.out.is_empty();
         let writes = !delivers || self.socket.has_unsent();
         let publishes =
@@ -340,7 +340,7 @@ impl Connection {
         if is_due(self.close_by) {
             return Err(End::ByClient);
         }
-        // A client that neither reads nor is read shows life by taking its output.
+        // While the broker does not read because of a full output, a client is alive if it takes that output.
         self.alive_at = match self.pause {
             Some(Pause::Output) => self.alive_at.max(self.sent_at),
             _ if !self.listens() => now,

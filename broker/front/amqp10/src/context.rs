@@ -36,7 +36,7 @@ pub(crate) struct Context {
     /// The session and the handle of each link.
     pub links: BTreeMap<ChannelId, (u16, u32)>,
     pub consumers: usize,
-    /// One at most for each session, and the cleaning up after links that the broker has ended.
+    /// At most one operation for each session, and the cleanups of links that the broker has ended.
     pub operations: FuturesUnordered<BoxFuture<'static, Option<Finished>>>,
     /// Where direct replies arrive. The first link for them makes it.
     pub inbox: Option<Arc<Inbox>>,

@@ -1,4 +1,4 @@
-//! What an error costs a client, and its condition. Both are RabbitMQ's.
+//! Whether an error ends a link or its session, and its condition. Both are RabbitMQ's.
 
 use amqp_wire::ReplyCode;
 use amqp10_wire::{Condition, Error};

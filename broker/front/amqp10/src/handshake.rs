@@ -37,7 +37,7 @@ pub(crate) struct Welcomed {
 /// What the client's `open` has settled.
 pub(crate) struct Terms {
     pub container_id: String,
-    /// Of the frames that the broker sends.
+    /// The size limit of the frames that the broker sends.
     pub frame_max: u32,
     pub channel_max: u16,
     /// The client wants a frame at least this often. 0 is never.
@@ -55,7 +55,7 @@ struct Shake<'a> {
 /// Why a handshake ends without a connection.
 enum Stop {
     Lost(io::Error),
-    /// What the output holds is the last that the client gets.
+    /// The client still gets what is in the output.
     Refused(Error),
 }
 

@@ -35,7 +35,7 @@ use crate::link::{Link, Role};
 
 pub(crate) struct Session {
     channel: u16,
-    /// Tells it from an earlier session on its channel.
+    /// Distinguishes the session from an earlier one on its channel.
     id: u64,
     windows: Windows,
     handle_max: u32,
@@ -45,7 +45,7 @@ pub(crate) struct Session {
     publishers: usize,
     /// Incoming links that have used half of their credit.
     hungry: Vec<u32>,
-    /// Of messages whose last frame has not come.
+    /// The bytes of messages whose last frame has not come.
     unfinished_bytes: usize,
     outbox: Outbox,
     /// Deliveries so far. The low 32 bits of a delivery's number are its id.
@@ -162,7 +162,7 @@ impl Session {
         Ok(())
     }
 
-    /// For a frame whose handle has no link of the right kind.
+    /// Handles a frame whose handle has no link of the right kind.
     fn ignore(&self, handle: u32) -> Result<(), Error> {
         match self.detached.contains(&handle) {
             true => Ok(()),

@@ -194,7 +194,7 @@ impl Resolver {
             .ok_or_else(|| topology::Error::NoQueue { name, vhost }.into())
     }
 
-    /// The answer is whether it is internal.
+    /// Returns whether the exchange is internal.
     fn find_exchange(&self, name: &str) -> Result<bool, Fault> {
         let found = self
             .client

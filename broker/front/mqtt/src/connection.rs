@@ -74,7 +74,7 @@ struct Connection {
     received_bytes: u64,
     input_waits_for: Option<Obstacle>,
 
-    /// These two are made at the first need, and dropped at `rests_at` if they are idle.
+    /// `link` and `publisher` are made on first use, and dropped at `rests_at` if they are idle.
     link: Option<Box<Link>>,
     publisher: Option<Box<Publisher>>,
     rests_at: Option<Instant>,
@@ -202,7 +202,7 @@ impl Connection {
         Ok(())
     }
 
-    /// A packet that must not overtake the publishes before it.
+    /// Handles a packet that must not overtake the publishes before it.
     async fn take_rare(&mut self, packet: Packet) -> Result<(), End> {
         self.release_held().await?;
         self.flush();
@@ -393,7 +393,7 @@ impl Connection {
             return Ok(());
         }
         if !self.listens() {
-            // A client that is not listened to cannot show that it lives.
+            // The keep alive does not run while the broker is not reading the socket.
             self.received_at = now;
             return Ok(());
         }
@@ -408,7 +408,7 @@ impl Connection {
         }
     }
 
-    /// A publisher's routes keep a version of the virtual host in memory.
+    /// Frees what an idle connection does not need. A publisher's routes keep a version of the virtual host in memory.
     fn rest(&mut self) {
         self.publisher = None;
         self.inbound.shrink();

@@ -26,13 +26,13 @@ pub(crate) use self::inbox::{Fanned, Inbox};
 use crate::message::Arrived;
 use crate::{Mqtt, names};
 
-/// Messages that wait in the inboxes of a broker may take this part of the memory of its queues.
+/// Messages that wait in the inboxes of a broker may take the memory of its queues divided by this.
 const MEMORY_DIVISOR: usize = 4;
 
 /// The task yields after it has filled so many inboxes, so that their connections run.
 const PUTS_BEFORE_YIELD: usize = 4_096;
 
-/// Those of this broker, by virtual host.
+/// The fan-outs of this broker, by virtual host.
 #[derive(Default)]
 pub(crate) struct Fanouts {
     by_vhost: Mutex<HashMap<Arc<str>, Weak<Fanout>>>,
@@ -48,9 +48,9 @@ struct Fanout {
     _ends: DropGuard,
 }
 
-/// Between the members and the task.
+/// The state that the members and the task share.
 struct Shared {
-    /// Inboxes by the address of each.
+    /// Inboxes, keyed by their address in memory.
     subscribers: Mutex<FilterTree<HashMap<usize, Arc<Inbox>>>>,
     members: Mutex<HashMap<usize, Arc<Inbox>>>,
     bindings: Bindings,

@@ -43,7 +43,7 @@ use metrics::Metrics;
 use retained::Retained;
 use sessions::{Sessions, Wills};
 
-/// What the front stands on.
+/// The parts of the broker that the front uses.
 pub struct Parts {
     pub config: Config,
     pub front: Arc<Front>,

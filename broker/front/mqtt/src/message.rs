@@ -80,7 +80,7 @@ impl Message {
         publisher.route(client, converted, self.qos != Qos::AtMostOnce)
     }
 
-    /// `None` if the delivery mode says all.
+    /// `None` if the delivery mode alone describes the message.
     fn original(&self) -> Option<Original> {
         let is_plain = self.qos != Qos::ExactlyOnce
             && !self.retain
@@ -136,7 +136,7 @@ impl Message {
 }
 
 impl Arrived {
-    /// `exchange` is that of MQTT.
+    /// `exchange` is `millrace.mqtt.exchange`.
     pub(crate) fn of(delivery: &Delivery, exchange: &str) -> Self {
         let stored = delivery.message.unpack();
         let original = |protocol| {

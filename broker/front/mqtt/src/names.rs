@@ -13,7 +13,7 @@ const SESSION_PREFIX: &str = "mqtt-subscription-";
 /// The longest client id whose queue has a name.
 pub(crate) const CLIENT_ID_BYTES_MAX: usize = BYTES_MAX - SESSION_PREFIX.len() - "qos1".len();
 
-/// It matches more than the filter does: a literal `*` is a wildcard, and topics with `$` are not special.
+/// The binding key matches more than the filter does: a literal `*` is a wildcard, and topics with `$` are not special.
 pub(crate) fn binding_key(filter: &str) -> String {
     swap(filter).replace('+', "*")
 }

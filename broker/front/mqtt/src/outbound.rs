@@ -23,7 +23,7 @@ const RELEASED_MARKS_MAX: usize = 256;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Stored {
     id: u16,
-    /// Tells its message from all others.
+    /// A hash that identifies the message on every broker.
     mark: u64,
     is_released: bool,
 }
@@ -32,7 +32,7 @@ pub(crate) struct Stored {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Saved {
     flights: Vec<Stored>,
-    /// The client has these messages, and their queue may not have heard so.
+    /// The client has these messages, and their queue may not have the acknowledgements.
     released_marks: Vec<u64>,
 }
 
@@ -41,10 +41,11 @@ pub(crate) struct Saved {
 pub(crate) struct Outbound<R> {
     window: u16,
     flights: Vec<Flight<R>>,
-    /// Sent on an earlier connection, without a PUBREC. The queue may deliver them again.
+    /// Deliveries that were sent on an earlier connection, without a PUBREC. The queue may deliver them again.
     reserved: Vec<Stored>,
     released_marks: Vec<u64>,
-    /// Of the last messages that had their PUBREC on this connection. A shard that has lost the consumer delivers them again.
+    /// The marks of the last messages that had their PUBREC on this connection.
+    /// A shard that has lost the consumer delivers them again.
     recent_marks: Vec<u64>,
     last_other_id: u16,
     is_changed: bool,
@@ -72,7 +73,7 @@ enum Stage {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Offer {
     pub(crate) qos: Qos,
-    /// In the session's queue. `None` for a message from elsewhere.
+    /// The position in the session's queue. `None` for a message from elsewhere.
     pub(crate) position: Option<u64>,
     /// 0 unless it has QoS 2 and comes from the queue of a lasting session.
     pub(crate) mark: u64,
@@ -80,9 +81,9 @@ pub(crate) struct Offer {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Decision {
-    /// With this id. The caller then calls [`Outbound::sent`], or gives the message up.
+    /// The caller sends the message with this id. It then calls [`Outbound::sent`], or gives the message up.
     Send(u16),
-    /// Until the client has acknowledged another one.
+    /// The message waits until the client has acknowledged another one.
     Wait,
     /// The caller sends a PUBREL with this id, and waits.
     ReleaseFirst(u16),

@@ -35,7 +35,7 @@ use crate::Config;
 use crate::message::Message;
 use crate::remote::{self, Question};
 
-/// How often a broker reads on without a subscriber, so that it sees each tombstone before compaction removes that.
+/// How often a broker without subscribers reads the topic, so that it sees each tombstone before compaction removes it.
 const FOLLOW_INTERVAL: Duration = Duration::from_secs(5);
 
 /// How long a subscriber waits for the writes that this broker has under way.
@@ -43,7 +43,7 @@ const WRITES_TIMEOUT: Duration = Duration::from_secs(2);
 
 const READ_BYTES_MAX: usize = 1 << 20;
 
-/// Payloads in the index may take this part of the memory of the queues. The others are read from the topic.
+/// Payloads in the index may take the queues' memory divided by this. The others are read from the topic.
 const MEMORY_DIVISOR: usize = 16;
 
 /// Bytes of large payloads that were read from the topic and are not on a socket yet.
@@ -127,7 +127,8 @@ impl Retained {
         })
     }
 
-    /// Stores messages. An empty payload deletes its topic's. Returns each one's refusal when the ISR has the others.
+    /// Stores messages. An empty payload deletes the retained message of its topic.
+    /// Returns when the ISR has the accepted messages, with a refusal for each of the others.
     /// The caller sets the deadline.
     pub(crate) async fn write<'a>(
         &self,
@@ -153,7 +154,7 @@ impl Retained {
         remote::ask(&self.runtime, &self.mesh, scope, writes, question).await
     }
 
-    /// For another broker. `None` if this one is not the coordinator.
+    /// Answers another broker. `None` if this one is not the coordinator.
     pub(crate) async fn answer(
         &self,
         scope: &Arc<str>,

@@ -35,7 +35,7 @@ use crate::remote::{self, Question};
 /// How long a new connection waits for the former owner to save its state and leave.
 const TAKEOVER_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The sessions of the cluster may take this part of the memory of one broker's queues.
+/// The sessions of the cluster may take the memory of one broker's queues divided by this.
 const MEMORY_DIVISOR: usize = 2;
 
 pub(crate) struct Sessions {
@@ -114,7 +114,7 @@ impl Sessions {
         remote::ask(&self.runtime, &self.mesh, key, command, question).await
     }
 
-    /// For another broker. `None` if this one is not the coordinator.
+    /// Answers another broker. `None` if this one is not the coordinator.
     pub(crate) async fn answer(&self, key: &Arc<str>, command: Command) -> Option<Reply> {
         self.runtime.submit(key, command).await.ok()
     }

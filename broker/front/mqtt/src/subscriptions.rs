@@ -12,7 +12,7 @@ use siphasher::sip::SipHasher13;
 
 use crate::message::Arrived;
 
-/// As the coordinator stores it.
+/// A subscription, as the coordinator stores it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Subscription {
     /// Without `$share/GROUP/`.
@@ -112,7 +112,7 @@ impl Subscriptions {
         }
     }
 
-    /// What the session's publishes carry, so that No Local can tell them.
+    /// What the session's publishes carry, so that No Local can recognise them.
     pub(crate) fn sender(&self) -> Option<u64> {
         self.all
             .iter()
@@ -146,7 +146,7 @@ impl Subscriptions {
                     .any(|of| topic::matches(&subscription.filter, of))
             {
                 terms.add(subscription, arrived);
-                // The queue's copy counts where both have one.
+                // If the fan-out and the queue both have a copy, the queue's is delivered.
                 if best != Some(Source::SessionQueue) {
                     best = Some(self.source(subscription));
                 }

@@ -74,9 +74,9 @@ struct Connection {
     session_id: String,
     session: Session,
     events: Events,
-    /// Of the publishes, and of the subscriptions that acknowledge.
+    /// The channel of the publishes, and of the subscriptions that acknowledge.
     channel: ChannelId,
-    /// Of the subscriptions with `ack:auto`. They leave before the last confirms are awaited.
+    /// The channel of the subscriptions with `ack:auto`. They leave before the last confirms are awaited.
     auto_channel: ChannelId,
     publisher: Publisher,
     /// The broker's lease has not been checked since the last read.
@@ -86,7 +86,7 @@ struct Connection {
     /// Includes those that have ended but whose last deliveries may still come.
     subscriptions: BTreeMap<Consumer, Subscription>,
     active: HashMap<Tag, Consumer>,
-    /// What queues have said and is not in the output yet.
+    /// Events of queues that are not in the output yet.
     pending: VecDeque<Pending>,
     last_delivery: u64,
     unacked: Unacked,

@@ -26,7 +26,7 @@ pub(crate) fn number<T: FromStr>(name: &str, value: &[u8]) -> Result<T, Error> {
         .ok_or_else(|| invalid(name, "a whole number within its range"))
 }
 
-/// A copy, since the answer may have to wait.
+/// Copies the `receipt` header, since the answer may have to wait.
 pub(crate) fn receipt(frame: &Frame) -> Option<Bytes> {
     frame.header("receipt").map(Bytes::copy_from_slice)
 }

@@ -32,7 +32,7 @@ use tokio_util::sync::CancellationToken;
 /// The `millrace.stomp.*` keys. The limits of messages, consumers and transactions are those of [`broker_vhost::Config`].
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// For a client without a `host` header.
+    /// The virtual host of a client without a `host` header.
     vhost: String,
     connections_max: usize,
     connections_per_address_max: usize,

@@ -18,7 +18,7 @@ pub(crate) enum Reply {
 }
 
 pub(crate) struct Replies {
-    /// Each with whether it is due.
+    /// The replies, each with whether it is due.
     waiting: VecDeque<(Reply, bool)>,
     /// The number of the first of them.
     first: u64,

@@ -92,7 +92,7 @@ impl Tag {
         &self.0[2..]
     }
 
-    /// As error texts name it.
+    /// The subscription's name in error texts.
     pub(crate) fn describe(&self) -> String {
         let header = self.id().map_or("destination", |_| "id");
         format!("\"{header}='{}'\"", String::from_utf8_lossy(self.name()))

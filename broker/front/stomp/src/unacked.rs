@@ -12,7 +12,7 @@ pub(crate) const SEPARATOR: &str = "@@";
 #[derive(Debug, Default)]
 pub(crate) struct Unacked {
     receipts: BTreeMap<u64, Receipt>,
-    /// Those of subscriptions with `ack:client`.
+    /// The deliveries of subscriptions with `ack:client`.
     cumulative: BTreeSet<(Consumer, u64)>,
 }
 

@@ -87,7 +87,7 @@ impl<'a> Names<'a> {
         matches!(name, EXCHANGE | ROUTING_KEY) || self.0.contains(name)
     }
 
-    /// False if it was there.
+    /// False if the name was there already.
     fn add(&mut self, name: &'a str) -> bool {
         !self.has(name) && self.0.insert(name)
     }

@@ -10,7 +10,7 @@ use mqtt_wire::{Forwarded, Metadata};
 use super::annotations::Names;
 use super::outbound::identifier;
 
-/// Of user properties with one name, it has the first.
+/// An MQTT message's properties. If user properties share a name, only the first counts.
 pub(super) struct OfMqtt<'a>(Forwarded<'a>);
 
 impl<'a> OfMqtt<'a> {
@@ -29,7 +29,7 @@ impl<'a> OfMqtt<'a> {
         }
     }
 
-    /// `exchange` is that of MQTT.
+    /// `exchange` is `millrace.mqtt.exchange`.
     pub(super) fn write_properties(&self, exchange: &str, out: &mut BytesMut) {
         let reply_to = self
             .0

@@ -52,7 +52,7 @@ impl Session {
         self.outbox.push_own(cx, handle, Item::Flow(state))
     }
 
-    /// Tells the client what its queue has said, now that the deliveries before it are sent.
+    /// Passes a queue's notice on to the client, now that the deliveries before it are sent.
     pub(super) fn tell(&mut self, cx: &mut Context, handle: u32, notice: &Notice) {
         let Some(link) = self.links.get_mut(&handle).and_then(Link::outgoing) else {
             return;

@@ -169,7 +169,7 @@ impl Session {
         }
     }
 
-    /// Sends the first frame of a message, which `write` appends to the output. The answer is the delivery's number, or
+    /// Sends the first frame of a message, which `write` appends to the output. Returns the delivery's number, or
     /// `None` if the message is too large for the link, which is detached then.
     #[inline]
     fn begin_message(

@@ -19,7 +19,7 @@ use crate::link::Role;
 #[derive(Default)]
 pub(crate) struct Remains {
     temporary: Vec<Arc<Queue>>,
-    /// They end if they have lost their last consumer.
+    /// Queues that are deleted if they have lost their last consumer.
     pub auto_delete: Vec<Arc<Queue>>,
 }
 

@@ -23,7 +23,7 @@ pub(crate) struct Finished {
 
 /// What is left to do in the session. An `attach` is kept as the body of its frame.
 pub(super) enum Done {
-    /// With the error if the user has too many channels.
+    /// The user's channels are counted. There is an error if they are too many.
     Counted(Option<Error>),
     Resolved(Bytes, Result<Node, Fault>),
     Subscribed(Bytes, Result<(), Fault>),
@@ -59,7 +59,7 @@ impl Session {
         cx: &mut Context,
         operation: impl Future<Output = Done> + Send + 'static,
     ) {
-        // What the operation asks comes behind what was said before.
+        // The operation's requests must reach the queues after the earlier ones.
         cx.flush();
         self.is_busy = true;
         let (channel, session) = (self.channel, self.id);

@@ -19,9 +19,9 @@ const PAUSE_BYTES: usize = 1 << 20;
 pub(super) struct Outbox {
     /// The frames of a message that has begun.
     pub rest: Option<Rest>,
-    /// With the handle of their link.
+    /// Each item has the handle of its link.
     items: VecDeque<(u32, Item)>,
-    /// Of the deliveries among them.
+    /// The bytes of the deliveries among the items.
     delivery_bytes: usize,
     pub is_paused: bool,
 }
@@ -57,7 +57,7 @@ impl Item {
         }
     }
 
-    /// Of what the front has made itself.
+    /// The bytes of an item that the front has made itself.
     fn own_bytes(&self) -> usize {
         match self {
             Self::Message(message) => message.len() + ITEM_BYTES,
@@ -93,13 +93,13 @@ impl Outbox {
         }
     }
 
-    /// For what a queue has said. Credit bounds it.
+    /// Adds an event of a queue. Credit bounds these.
     pub(super) fn push(&mut self, handle: u32, item: Item) {
         self.delivery_bytes += item.delivery_bytes();
         self.items.push_back((handle, item));
     }
 
-    /// For replies and flows of the front itself. `millrace.amqp.replies.bytes.max` bounds them.
+    /// Adds a reply or a flow of the front itself. `millrace.amqp.replies.bytes.max` bounds these.
     pub(super) fn push_own(
         &mut self,
         cx: &mut Context,

@@ -21,7 +21,7 @@ use crate::retained::{Next, Search};
 use crate::subscriptions::{Source, Subscription, Terms};
 use crate::{names, sessions};
 
-/// A message that has left its queue in time is still sent for so long after its expiry. Expiries count whole seconds.
+/// A message that has left its queue in time is still sent for this long after its expiry. Expiries count whole seconds.
 const EXPIRY_GRACE_MS: i64 = 1_000;
 
 /// The retained messages that a subscription has still to get.
@@ -35,7 +35,7 @@ pub(super) struct Replay {
 struct Outgoing<'a> {
     message: &'a Message,
     terms: Terms,
-    /// In the session's queue.
+    /// The position in the session's queue.
     position: Option<u64>,
     delivery: Option<&'a Delivery>,
 }
@@ -372,7 +372,7 @@ impl Connection {
     }
 }
 
-/// The same on every broker. The content counts too, since a restored queue may use its positions again.
+/// Identifies a message on every broker. The content is hashed too, since a restored queue may use its positions again.
 fn mark(position: u64, message: &Message) -> u64 {
     let mut hasher = SipHasher13::new();
     hasher.write(&position.to_be_bytes());

@@ -18,7 +18,7 @@ pub(super) enum End {
         expiry_s: Option<u32>,
     },
     Lost(io::Error),
-    /// The broker closes it. A client of MQTT 5 hears the reason.
+    /// The broker closes it. A client of MQTT 5 gets the reason.
     Refused(Violation),
 }
 

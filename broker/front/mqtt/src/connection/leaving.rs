@@ -1,4 +1,4 @@
-//! The end of a connection: its last acknowledgements, its queues, and the word to its coordinator.
+//! The end of a connection: its last acknowledgements, its queues, and the report to its coordinator.
 //!
 //! A connection that takes the session over waits for all of this. So it finds the state of QoS 2 complete, and the
 //! unacknowledged messages back at the head of the queue.
@@ -24,7 +24,7 @@ const STEP_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long it waits for its last retained messages to be stored. The first of a cluster creates their topic.
 const HELD_TIMEOUT: Duration = Duration::from_secs(8);
 
-/// A stopping broker closes about so many connections in a second, and all within [`DRAIN_MAX`].
+/// A stopping broker closes about this many connections in a second, and all within [`DRAIN_MAX`].
 const DRAINED_PER_SECOND: u64 = 2_000;
 const DRAIN_MAX: Duration = Duration::from_secs(5);
 
@@ -103,7 +103,7 @@ impl Connection {
         self.close(output, Some(command), stop).await;
     }
 
-    /// After a CONNECT that has failed.
+    /// Ends a connection whose CONNECT has failed.
     pub(super) async fn leave_refused(
         mut self: Box<Self>,
         refusal: Refusal,
@@ -177,7 +177,7 @@ impl Connection {
             return Ok(());
         };
         link.session.close_channel(link.channel);
-        // Answered behind the consumer's leave.
+        // The queue answers this after it has removed the consumer.
         let _has_left = link.session.stats(&consumed).await.is_ok();
         let Some(queue) = self.session_queue().filter(|queue| queue.id == consumed.id) else {
             return Ok(());

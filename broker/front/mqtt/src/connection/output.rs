@@ -24,7 +24,7 @@ pub(super) struct Output {
 
 struct Large {
     rest: Bytes,
-    /// It counts in the memory of the queues.
+    /// Keeps the payload counted in the memory of the queues.
     _delivery: Option<Delivery>,
     after: BytesMut,
     moved_at: Instant,
@@ -120,7 +120,7 @@ impl Output {
         })
     }
 
-    /// The last bytes of a connection. An unfinished large payload is cut off, with all behind it.
+    /// The last bytes of a connection. An unfinished large payload is dropped, with everything behind it.
     pub(super) fn take_last(&mut self) -> BytesMut {
         self.large = None;
         self.head.split()

@@ -13,7 +13,7 @@ use crate::config::RETAINED_PAYLOAD_BYTES_MAX;
 use crate::message::Message;
 use crate::sessions;
 
-/// A publish that is retained before it is routed, or comes behind such a one.
+/// A publish that is retained before it is routed, or that waits behind a retained one.
 pub(super) struct Held {
     message: Message,
     /// `None` at QoS 0.

@@ -34,11 +34,11 @@ pub(super) struct Link {
     pub(super) events: Events,
     pub(super) channel: ChannelId,
     pub(super) consumers: Vec<Consuming>,
-    /// Delivered by their queues, and not sent yet. The prefetch bounds them.
+    /// Messages that their queues have delivered, and that are not sent yet. The prefetch bounds them.
     pub(super) pending: VecDeque<Delivery>,
     /// To be acknowledged with the next flush.
     pub(super) acknowledged: Vec<Receipt>,
-    /// These have had their PUBREC. They are acknowledged when the session is saved.
+    /// Deliveries that have had their PUBREC. They are acknowledged when the session is saved.
     pub(super) received: Vec<Receipt>,
     has_consumed: bool,
 }
@@ -106,7 +106,7 @@ impl Connection {
             .cloned()
     }
 
-    /// Those from the exchange of MQTT.
+    /// The queue's bindings from the exchange of MQTT.
     pub(super) fn bindings_of(&self, queue: &Queue) -> Vec<Arc<Binding>> {
         let vhost = self.client.vhost();
         let bindings = vhost.bindings.get(&self.mqtt.config.exchange);
@@ -119,7 +119,7 @@ impl Connection {
             .collect()
     }
 
-    /// Makes messages for these subscriptions come, on every broker. A session's queue that exists is consumed in any case.
+    /// Sets up the queues and bindings of these subscriptions, on every broker. A session's queue that exists is consumed in any case.
     pub(super) async fn provide(
         &mut self,
         subscriptions: &[Subscription],

@@ -147,7 +147,7 @@ impl Connection {
                 subscriptions,
                 flights,
             } => {
-                // Without its queue it has missed messages, and the client must hear so.
+                // Without its queue it has missed messages, and the client must be told.
                 let needs_queue = subscriptions
                     .iter()
                     .any(|subscription| subscription.group.is_none());

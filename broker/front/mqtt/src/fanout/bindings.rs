@@ -62,7 +62,7 @@ impl Bindings {
         }
     }
 
-    /// The keys have been added.
+    /// The caller must have added the keys.
     pub(super) async fn await_bound(
         &self,
         keys: impl Iterator<Item = String>,

@@ -32,7 +32,7 @@ pub(crate) struct Inbox {
 struct Waiting {
     messages: VecDeque<Arc<Fanned>>,
     bytes: usize,
-    /// Of the last message, which several filters may match.
+    /// The position of the last message, which several filters may match.
     last_position: Option<u64>,
     is_closed: bool,
 }

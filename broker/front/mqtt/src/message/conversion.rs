@@ -93,7 +93,7 @@ pub(super) fn forwarded(properties: &Properties) -> Bytes {
     encoded.freeze()
 }
 
-/// `None` for a value that has parts or is binary.
+/// `None` for a value that is compound or is binary.
 fn text(value: &Value) -> Option<Cow<'_, str>> {
     Some(match value {
         Value::LongStr(_) => value.as_text()?.into(),

@@ -15,7 +15,7 @@ use crate::names;
 /// The content type of a body that is still encoded.
 const ENCODED_BODY: &str = "message/vnd.rabbitmq.amqp";
 
-/// The encoded MQTT properties. `exchange` is that of MQTT.
+/// The encoded MQTT properties. `exchange` is `millrace.mqtt.exchange`.
 pub(super) fn forwarded(sections: &Sections<'_>, exchange: &str) -> Bytes {
     let properties = &sections.properties;
     let response_topic = properties
@@ -54,7 +54,7 @@ pub(super) fn forwarded(sections: &Sections<'_>, exchange: &str) -> Bytes {
     encoded.freeze()
 }
 
-/// `None` for a value that has parts or is binary.
+/// `None` for a value that is compound or is binary.
 fn text(value: Value<'_>) -> Option<Cow<'_, str>> {
     Some(match value {
         Value::String(text) | Value::Symbol(text) => text.into(),

@@ -18,7 +18,7 @@ use crate::scope::may_exist;
 /// Tombstones that one sweep writes.
 const TOMBSTONES_MAX: usize = 4_096;
 
-/// For each virtual host.
+/// The limits of each virtual host.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Limits {
     pub(super) messages_max: u64,
@@ -28,7 +28,7 @@ pub(super) struct Limits {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Write {
     pub(super) topic: String,
-    /// Empty deletes.
+    /// An empty value deletes the retained message.
     #[serde(serialize_with = "to_base64", deserialize_with = "from_base64")]
     pub(super) value: Bytes,
 }
@@ -111,7 +111,7 @@ impl Machine for Coordinator {
     const TOPIC: &'static str = machine::metadata::MQTT_RETAINED_TOPIC;
 
     type Settings = (Limits, broker_metadata::Handle);
-    /// Its key is the scope.
+    /// The key of a command is the scope.
     type Command = Vec<Write>;
     type Reply = Vec<Option<Full>>;
 

@@ -21,7 +21,7 @@ pub(super) fn split_key(key: &[u8]) -> Option<(&str, &str)> {
     str::from_utf8(key).ok()?.rsplit_once('\0')
 }
 
-/// Empty for a message that deletes its topic's.
+/// The record's value. It is empty for a message that deletes the retained message of its topic.
 pub(super) fn value(message: &Message) -> Bytes {
     if message.payload.is_empty() {
         return Bytes::new();

@@ -61,7 +61,7 @@ pub(crate) struct Flights {
     pub(crate) sent: outbound::Saved,
 }
 
-/// Each is safe to repeat.
+/// Each command is safe to repeat.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) enum Command {
     Connect {
@@ -69,7 +69,7 @@ pub(crate) enum Command {
         clean_start: bool,
         expiry_s: u32,
         will: Option<Will>,
-        /// Otherwise a session that has an owner is answered with [`Reply::InUse`].
+        /// Without this flag, a session that has an owner is answered with [`Reply::InUse`].
         is_forced: bool,
     },
     /// Replaces the parts that are given.
@@ -88,7 +88,7 @@ pub(crate) enum Command {
     Withdraw {
         connection: u64,
     },
-    /// These two come from the coordinator itself.
+    /// This command and the next come from the coordinator itself.
     WillHandedOver,
     WillSent {
         connection: u64,
@@ -113,9 +113,9 @@ pub(crate) enum Previous {
         subscriptions: Vec<Subscription>,
         flights: Flights,
     },
-    /// It is present, and began as [`Self::Unknown`]. Nothing was saved since, so its queue may still be taken for it.
+    /// The session is present, and began as [`Self::Unknown`]. Nothing was saved since, so it may still adopt an existing queue.
     Unsaved(Flights),
-    /// It has expired, or the client has asked for a clean start.
+    /// The session has expired, or the client has asked for a clean start.
     Ended,
     /// The coordinator has no record. A queue may have come from RabbitMQ or from a backup.
     Unknown,

@@ -1,4 +1,4 @@
-//! What queues say, on its way to the client, and the ACK and NACK that answer it.
+//! The events of queues on their way to the client, and the ACK and NACK that answer deliveries.
 
 use std::collections::VecDeque;
 use std::io::Write as _;
@@ -60,7 +60,7 @@ impl Connection {
             .inc_by((confirms.len() - taken) as u64);
     }
 
-    /// Moves what queues said into the output, up to its bound.
+    /// Moves the events of queues into the output, up to its bound.
     pub(super) fn deliver_pending(&mut self) -> Result<(), Error> {
         while self.link.has_room() {
             match self.pending.pop_front() {
@@ -83,7 +83,7 @@ impl Connection {
         Ok(())
     }
 
-    /// What the output has no room for is the next that is pending.
+    /// Deliveries that do not fit the output go back to the front of `pending`.
     fn deliver(&mut self, consumer: Consumer, mut deliveries: vec::IntoIter<Delivery>) {
         let Some(subscription) = self.subscriptions.get(&consumer) else {
             return;

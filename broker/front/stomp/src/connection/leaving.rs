@@ -1,4 +1,4 @@
-//! The end of a connection. What it held is given up before the client hears its last frame, so that a client that
+//! The end of a connection. What it held is given up before the client gets its last frame, so that a client that
 //! comes back at once finds the queues as they will stay.
 
 use std::sync::Arc;
@@ -55,7 +55,7 @@ impl Connection {
         );
     }
 
-    /// Also without a client, since the settlements of a commit wait among the replies. Nothing is delivered any more.
+    /// Runs even if the client is gone, since a commit's settlements wait among the replies. Nothing is delivered any more.
     async fn await_replies(&mut self) -> Result<(), Error> {
         if self.replies.open_len() == 0 {
             return self.flush();
