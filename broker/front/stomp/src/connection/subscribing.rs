@@ -25,6 +25,9 @@ const DECLARED_MAX: usize = 1024;
 /// Room beyond the limit for subscriptions that have ended, and whose queues have not said so yet.
 const ENDING_MAX: usize = 10_000;
 
+/// Unacknowledged deliveries outlive their subscription, so repeated subscriptions to a stream would add to them without end.
+const UNACKED_MAX: usize = 1_000_000;
+
 pub(super) struct Subscription {
     pub(super) tag: Tag,
     pub(super) queue: Arc<Queue>,
@@ -183,6 +186,12 @@ impl Connection {
     }
 
     fn check_subscription_limit(&self) -> Result<(), Error> {
+        if self.unacked.len() >= UNACKED_MAX {
+            let text = format!(
+                "the connection has {UNACKED_MAX} unacknowledged messages; acknowledge some before the next subscription"
+            );
+            return Err(Error::coded(ReplyCode::NotAllowed, text));
+        }
         let max = self.client.front.config.consumers_max;
         if self.active.len() < max && self.subscriptions.len() < max.saturating_add(ENDING_MAX) {
             return Ok(());
