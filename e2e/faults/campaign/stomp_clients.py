@@ -35,6 +35,9 @@ class Link:
         if client.brokers.tls:
             self.connection.set_ssl([address], ca_certs=str(client.brokers.tls.ca))
 
+    def on_heartbeat_timeout(self) -> None:
+        """The library calls this on every listener. It has closed the connection, which `next` notices."""
+
     def log_in(self) -> None:
         self.connection.connect(USER, PASSWORD)
         frame = self.frames.get(timeout=CALL_S)
