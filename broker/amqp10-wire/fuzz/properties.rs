@@ -1,4 +1,5 @@
-//! What must hold for any input. The fuzz targets and the crate's own tests share it. Each answers whether the input was valid.
+//! The properties that each decoder keeps for any input. The fuzz targets and the unit tests share these checks.
+//! Each check returns whether the input was valid.
 #![allow(dead_code)]
 
 use amqp10_wire::address::{Address, Legacy};

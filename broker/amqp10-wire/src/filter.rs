@@ -33,7 +33,7 @@ pub enum Ignored {
     Sql(#[from] sql::Error),
 }
 
-/// What a filter looks at.
+/// The parts of a message that a filter evaluates.
 #[derive(Clone, Copy, Debug)]
 pub struct Subject<'a> {
     pub sections: &'a Sections<'a>,

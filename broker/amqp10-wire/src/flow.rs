@@ -8,7 +8,7 @@ use crate::{Condition, Error};
 pub struct Windows {
     pub(crate) next_incoming_id: u32,
     pub(crate) next_outgoing_id: u32,
-    /// What the client was allowed and has not used. Frames under way count also after the window was shut.
+    /// The transfers that the client may still send. Frames under way count also after the window was shut.
     incoming: u32,
     is_shut: bool,
     outgoing: u32,

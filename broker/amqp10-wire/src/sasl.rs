@@ -11,7 +11,7 @@ const NAMES: [(u64, &str); 2] = [
     (0x43, "amqp:sasl-response:list"),
 ];
 
-/// What a client sends. It has no `Debug`, because it holds a password.
+/// A SASL frame of the client. It has no `Debug`, because it holds a password.
 #[derive(Clone, Copy)]
 pub enum Request<'a> {
     Init {

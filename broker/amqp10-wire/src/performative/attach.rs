@@ -35,7 +35,7 @@ pub enum SettleMode {
     Mixed = 2,
 }
 
-/// What a source and a target have in common.
+/// The fields that a source and a target share.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct Terminus<'a> {
     pub address: Option<&'a str>,
