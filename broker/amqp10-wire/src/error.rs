@@ -3,7 +3,7 @@
 use crate::Writer;
 use crate::value::DEPTH_MAX;
 
-/// Why bytes are not what they should be.
+/// A decoding error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Invalid {
     #[error("a value is longer than the bytes that hold it")]

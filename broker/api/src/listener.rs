@@ -1,6 +1,6 @@
 //! The listeners for which RabbitMQ has plugins, with their names and default ports.
 
-/// What such a listener serves.
+/// The protocol and transport of a listener, named after RabbitMQ's plugin.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Plugin {
     Mqtt,
@@ -19,7 +19,7 @@ impl Plugin {
         all.find(|plugin| plugin.kind().eq_ignore_ascii_case(kind))
     }
 
-    /// What a listener's name alone stands for, and whether that has TLS.
+    /// The plugin that a listener's name implies, and whether the name implies TLS.
     #[must_use]
     pub fn of_listener(name: &str) -> Option<(Self, bool)> {
         let all = Self::ALL.into_iter();

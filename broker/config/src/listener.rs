@@ -26,7 +26,7 @@ pub struct NamedEndpoint {
     pub port: u16,
 }
 
-/// What a listener of the kind [`Listener::Amqp`] speaks. Listeners of the other kinds have the default.
+/// The protocol of a listener of the kind [`Listener::Amqp`]. Listeners of the other kinds have the default.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub enum QueueProtocol {
     /// 0-9-1 and 1.0.

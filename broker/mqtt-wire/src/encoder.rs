@@ -1,4 +1,4 @@
-//! What a server sends, apart from PUBLISH.
+//! Encodes the packets that a server sends, apart from PUBLISH.
 
 use bytes::{BufMut, BytesMut};
 

@@ -1,4 +1,4 @@
-//! What a broker stores of a message beside its topic and its payload.
+//! The stored fields of a message, apart from its topic and its payload.
 //!
 //! ```text
 //! flags (QoS, retain, has sender, has expiry) | sender: u64? | expires at, in ms: i64? | forwarded properties

@@ -1,4 +1,4 @@
-//! What a client sends after CONNECT.
+//! The packets that a client sends after CONNECT.
 
 use bytes::{Buf, Bytes, BytesMut};
 

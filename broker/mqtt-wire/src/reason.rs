@@ -55,7 +55,7 @@ impl Reason {
     pub const SUBSCRIPTION_IDENTIFIERS_NOT_SUPPORTED: Self = Self(0xa1);
     pub const WILDCARD_SUBSCRIPTIONS_NOT_SUPPORTED: Self = Self(0xa2);
 
-    /// What SUBACK says of a subscription that is granted at `qos`.
+    /// The SUBACK reason code of a subscription that is granted at `qos`.
     pub fn granted(qos: Qos) -> Self {
         Self(qos.number())
     }

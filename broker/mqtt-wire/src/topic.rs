@@ -26,7 +26,7 @@ pub fn check_name(name: &str) -> Result<()> {
 pub struct Filter<'a> {
     /// The share name of `$share/GROUP/PATTERN`.
     pub group: Option<&'a str>,
-    /// What topics are matched against.
+    /// The filter without its `$share/GROUP/` prefix.
     pub pattern: &'a str,
 }
 

@@ -243,7 +243,7 @@ impl Socket {
             if let Some(websocket) = &mut self.websocket {
                 websocket.close();
                 self.write_all(&mut output).await?;
-                // What still comes is read away undecoded.
+                // Further input is discarded without decoding.
                 self.websocket = None;
             }
             self.writer.shutdown().await?;

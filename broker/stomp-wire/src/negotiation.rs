@@ -1,4 +1,4 @@
-//! What CONNECT settles: the version and the heart-beats.
+//! The negotiation of the version and the heart-beats in CONNECT.
 
 use std::time::Duration;
 

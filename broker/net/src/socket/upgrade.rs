@@ -15,7 +15,7 @@ const PATH: &str = "/ws";
 /// The request line and all headers. Browsers add the cookies of the host.
 pub(super) const REQUEST_BYTES_MAX: usize = 32 << 10;
 
-/// What a listener serves over WebSockets.
+/// The subprotocols and message types that a WebSocket listener accepts.
 #[derive(Clone, Copy, Debug)]
 pub struct Service {
     /// In the order of preference.
