@@ -15,7 +15,7 @@ use super::outage::Outage;
 use super::topology::Client;
 use super::{checks, reply_code, stream};
 
-/// What RabbitMQ says it was doing when a quorum queue did not answer.
+/// The operation that RabbitMQ's error text names when a quorum queue does not answer.
 pub const CONSUMING: &str = "consuming from";
 
 #[derive(Debug, thiserror::Error)]
@@ -28,7 +28,7 @@ pub enum Error {
     Outage(#[from] Outage),
 }
 
-/// What a client asks for, in the terms of `basic.consume`.
+/// The options of a consumer, as in `basic.consume`.
 #[derive(Clone, Copy, Debug)]
 pub struct Wanted<'a> {
     pub no_ack: bool,

@@ -5,12 +5,12 @@ use broker_queue::{Delivery, Head};
 use broker_queue_store::values;
 use bytes::Bytes;
 
-/// What a message is handed out with.
+/// The properties of a delivery, with the headers that the broker adds.
 pub fn properties(delivery: &Delivery) -> Properties {
     with_added_headers(delivery).unwrap_or_default()
 }
 
-/// `None` when they go out as they came.
+/// The encoded properties of a delivery. `None` if they are the publisher's, unchanged.
 #[inline]
 pub fn changed_properties(delivery: &Delivery, head: &Head<'_>) -> Option<Bytes> {
     if !head.has_died() && delivery.delivery_count == 0 && delivery.acquired_count == 0 {
@@ -19,14 +19,14 @@ pub fn changed_properties(delivery: &Delivery, head: &Head<'_>) -> Option<Bytes>
     with_added_headers(delivery).map(|properties| properties.to_bytes())
 }
 
-/// Its properties with what the broker has to say.
+/// Adds the death history and the delivery counts. `None` if the stored properties do not parse.
 fn with_added_headers(delivery: &Delivery) -> Option<Properties> {
     let message = delivery.message.unpack();
     let counts = [
         ("x-delivery-count", delivery.delivery_count),
         ("x-acquired-count", delivery.acquired_count),
     ];
-    // They were checked when the message was published.
+    // The properties were checked when the message was published.
     let mut properties = Properties::parse(message.properties.clone()).ok()?;
     if let Some(deaths) = &message.deaths {
         let headers = properties.headers.get_or_insert_default();

@@ -22,7 +22,7 @@ pub struct Greeted {
 
 type Run = dyn Fn(Greeted) -> BoxFuture<'static, ()> + Send + Sync;
 
-/// Runs a connection to its end, within the task that the limits of its listener count. It takes one word in that task.
+/// Runs a connection to its end, within the task that the limits of its listener count. The box keeps it to one word in that task.
 #[derive(Clone)]
 pub struct HandOver(Arc<Box<Run>>);
 

@@ -9,7 +9,7 @@ use tokio::time::timeout;
 
 use super::topology::{self, Client};
 
-/// How long a client that is to hear the end waits for what has to be given up; the rest is given up after it.
+/// How long a connection's last frame waits for the deletion of its queues. Slower deletions finish after that frame.
 pub const GIVE_UP_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Exclusive queues that are deleted beside each other, and so share an entry of the metadata.

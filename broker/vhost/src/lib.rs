@@ -1,6 +1,6 @@
-//! What a client does in a virtual host, whichever protocol it speaks: log in, declare, publish, consume and leave.
+//! A client's operations in a virtual host, in any protocol: log in, declare, publish, consume and leave.
 //!
-//! The fronts of AMQP 0-9-1, AMQP 1.0, MQTT and STOMP and the management API stand on this crate, so they refuse the same.
+//! The fronts of AMQP 0-9-1, AMQP 1.0, MQTT and STOMP and the management API use this crate, so they apply the same checks.
 //! Requests and messages are in the terms of AMQP 0-9-1, which is the stored form. Nothing here knows a frame.
 //!
 //! ```text
@@ -16,6 +16,7 @@ pub mod delivery;
 mod direct;
 pub mod direct_reply;
 pub mod hand_over;
+pub mod input;
 pub mod leaving;
 pub mod listening;
 pub mod login;
@@ -38,7 +39,7 @@ use broker_auth::Security;
 use broker_metadata as metadata;
 use broker_net::Room;
 use broker_peer::Mesh;
-use broker_queue::Queues;
+use broker_queue::{Events, Queues, Session};
 use prometheus_client::registry::Registry;
 
 pub use config::Config;
@@ -48,7 +49,7 @@ pub use metrics::Metrics;
 pub use reply_code::Error;
 pub use tracking::Tracking;
 
-/// What the connections of all protocols share.
+/// The state that the connections of all protocols share.
 pub struct Front {
     pub config: Config,
     pub metadata: metadata::Handle,
@@ -57,7 +58,7 @@ pub struct Front {
     pub metrics: Metrics,
     pub replies: Replies,
     pub tracking: Tracking,
-    /// For what clients have begun to send.
+    /// Memory of the messages that have arrived in part.
     pub contents: Arc<Room>,
     /// Memory of the publishes in open transactions.
     pub uncommitted_bytes: Arc<std::sync::atomic::AtomicUsize>,
@@ -93,5 +94,15 @@ impl Front {
             metrics,
             cluster_name: broker.cluster_id.clone(),
         }
+    }
+
+    /// Opens the queue session of a client that is connected over the network.
+    pub fn open_session(&self) -> (Session, Events) {
+        let (mut session, events) = self.queues.open();
+        session.mark_as_live();
+        if let Some(wait_max) = self.config.publish_wait_max {
+            session.wait_at_most(wait_max);
+        }
+        (session, events)
     }
 }

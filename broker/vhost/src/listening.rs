@@ -9,6 +9,8 @@ use broker_net::socket::{Service, Socket};
 use broker_net::{self as net, Bounds, Certificate, Connections, PendingLogin};
 use futures::future::{BoxFuture, join_all};
 use tokio::net::TcpStream;
+use tokio::time::error::Elapsed;
+use tokio::time::{Instant, timeout_at};
 use tokio_util::sync::CancellationToken;
 
 use super::Front;
@@ -78,6 +80,21 @@ pub fn open_service<'a>(
             certificate,
         })
     })
+}
+
+/// Runs `handshake` until `deadline`. A client that is evicted from the pending logins gives `None`, as a refused one does.
+pub async fn guard_handshake<T>(
+    pending: Option<&PendingLogin>,
+    deadline: Instant,
+    handshake: impl Future<Output = io::Result<Option<T>>> + Unpin,
+) -> Result<io::Result<Option<T>>, Elapsed> {
+    let guarded = async {
+        match pending {
+            Some(pending) => pending.unless_evicted(handshake).await.unwrap_or(Ok(None)),
+            None => handshake.await,
+        }
+    };
+    timeout_at(deadline, guarded).await
 }
 
 /// Accepts until `stop`, and returns when every connection has ended. `bounds` count over all `listeners`.

@@ -18,7 +18,7 @@ use super::topology::Client;
 
 /// Bytes of a message's properties. The rest of a frame of 128 KiB is for the headers that the broker adds.
 const PROPERTIES_BYTES_MAX: usize = 96 << 10;
-/// What a content header takes of its frame beside the properties.
+/// Bytes of a content header's frame, apart from the properties.
 const CONTENT_HEADER_BYTES: usize = 20;
 
 /// A message in the stored form.

@@ -7,7 +7,21 @@ use broker_auth::Proof;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
+use super::Front;
 use super::topology::Client;
+
+/// Subscribes to changes of users, permissions and ACLs. Call it before the login, so that no change is missed.
+pub fn watch_changes(front: &Front) -> watch::Receiver<()> {
+    let mut changes = front.security.changes();
+    changes.mark_unchanged();
+    changes
+}
+
+/// A front skips its check of rights in that case, because the deletion closes the connection with a reason of its own.
+pub fn is_vhost_deleted(client: &Client) -> bool {
+    let image = client.front.metadata.image();
+    !image.vhosts.contains_key(&client.vhost)
+}
 
 /// Why a connection must close. The texts are RabbitMQ's where it has one.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -22,7 +36,7 @@ pub enum Lost {
     SecretRefused,
 }
 
-/// What one connection watches.
+/// Watches one connection's rights, its token's expiry and the broker's lease.
 pub struct Revocation {
     changes: watch::Receiver<()>,
     needs_lease: bool,
@@ -32,7 +46,7 @@ pub struct Revocation {
 }
 
 impl Revocation {
-    /// `changes` is `Security::changes`, taken and marked as unchanged before the login.
+    /// `changes` comes from [`watch_changes`].
     pub fn new(client: &Client, changes: watch::Receiver<()>) -> Self {
         let listener = &client.access.permissions.origin.listener;
         Self {

@@ -1,8 +1,7 @@
 //! Clients that are slow: messages that they have begun to send, output that they do not take.
 //!
-//! What has come of messages is counted over all connections in a [`Room`](broker_net::Room), what queues
-//! gave to be sent in the memory of the queues. When either is used up, a client that does not go on is
-//! let go.
+//! Partly received messages count against a [`Room`](broker_net::Room) that all connections share. Unsent deliveries count
+//! against the memory of the queues. When either is used up, a client that makes no progress is disconnected.
 
 use std::io;
 
@@ -52,7 +51,7 @@ impl Pace {
 
     fn step(&mut self) {
         self.claim.set(self.bytes + STEP_BYTES);
-        // That it had to wait is not the client's doing.
+        // The wait for room does not count as a stall of the client.
         self.progress.rest();
     }
 

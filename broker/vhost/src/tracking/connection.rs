@@ -2,9 +2,12 @@
 
 use std::net::SocketAddr;
 
+use broker_auth::Proof;
 use machine::value::{Table, Value};
 use model::BrokerId;
 use serde::{Deserialize, Serialize};
+
+use crate::topology::Client;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Connection {
@@ -72,6 +75,33 @@ pub struct Consumer {
 }
 
 impl Connection {
+    /// Describes a client that has connected just now. The front adds the client's properties and the negotiated limits.
+    pub fn of(client: &Client, local: SocketAddr, protocol: String, now_ms: i64) -> Self {
+        let origin = &client.access.permissions.origin;
+        let mechanism = match client.access.login().proof {
+            Proof::Certificate => "EXTERNAL",
+            _ => "PLAIN",
+        };
+        Self {
+            broker: client.front.metadata.this_broker(),
+            number: 0,
+            name: format!("{} -> {local}", origin.address),
+            peer: origin.address,
+            local,
+            vhost: client.vhost.to_string(),
+            user: client.user.clone(),
+            mechanism: mechanism.to_owned(),
+            protocol: Some(protocol),
+            has_tls: origin.listener.protocol.has_tls(),
+            client_properties: Table::new(),
+            channel_max: 0,
+            frame_max: 0,
+            heartbeat_s: 0,
+            connected_at_ms: now_ms,
+            activity: None,
+        }
+    }
+
     /// `connection_name` of its client properties.
     pub fn client_given_name(&self) -> Option<&String> {
         match self.client_properties.get("connection_name") {
