@@ -22,8 +22,9 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use broker_net::socket::{Read, Socket};
+use broker_net::socket::Socket;
 use broker_queue::{Event, Receipt};
+use broker_vhost::input;
 use broker_vhost::listening::Accepted;
 use broker_vhost::publisher::Publisher;
 use broker_vhost::revocation::Revocation;
@@ -38,13 +39,13 @@ use self::aliases::Aliases;
 use self::delivering::Replay;
 use self::end::End;
 use self::output::Output;
-use self::publishing::Held;
-use self::queues::Link;
+use self::publishing::Deferred;
+use self::queues::QueueSession;
 use crate::Mqtt;
 use crate::fanout::Member;
 use crate::inbound::Inbound;
 use crate::outbound::Outbound;
-use crate::sessions::{Command, Flights, Reply};
+use crate::sessions::{Command, InFlight, Reply};
 use crate::subscriptions::{Subscription, Subscriptions};
 
 /// How long a connection keeps what it needs only to publish.
@@ -72,14 +73,14 @@ struct Connection {
     silence_max: Option<Duration>,
     received_at: Instant,
     received_bytes: u64,
-    input_waits_for: Option<Obstacle>,
+    pause: Option<Pause>,
 
-    /// `link` and `publisher` are made on first use, and dropped at `rests_at` if they are idle.
-    link: Option<Box<Link>>,
+    /// `queues` and `publisher` are made on first use, and dropped at `rests_at` if they are idle.
+    queues: Option<Box<QueueSession>>,
     publisher: Option<Box<Publisher>>,
     rests_at: Option<Instant>,
     inbound: Inbound,
-    held: VecDeque<Held>,
+    deferred: VecDeque<Deferred>,
 
     subscriptions: Subscriptions,
     member: Option<Member>,
@@ -89,7 +90,7 @@ struct Connection {
 
 /// Why packets are left in the input.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Obstacle {
+enum Pause {
     /// Too much is on its way to the queues, or a broker is short of memory or disk.
     Queues,
     /// Too many answers wait for the client or for their confirms.
@@ -110,7 +111,7 @@ enum Woken {
 /// Runs one connection to its end.
 pub(crate) async fn run(mqtt: Arc<Mqtt>, accepted: Accepted) {
     let stop = accepted.stop.clone();
-    let Some((mut connection, resident)) = Box::pin(login::open(&mqtt, accepted)).await else {
+    let Some((mut connection, local_owner)) = Box::pin(login::open(&mqtt, accepted)).await else {
         return;
     };
     let connections = &mqtt.front.metrics.mqtt_connections;
@@ -122,7 +123,7 @@ pub(crate) async fn run(mqtt: Arc<Mqtt>, accepted: Accepted) {
     };
     let end = tokio::select! {
         end = connection.work() => end,
-        is_taken_over = resident.evicted() => End::evicted(is_taken_over),
+        is_taken_over = local_owner.evicted() => End::evicted(is_taken_over),
         () = drained => End::refused(Reason::SERVER_SHUTTING_DOWN, "the broker stops; connect to another one"),
     };
     Box::pin(connection.leave(end, &stop)).await;
@@ -160,17 +161,17 @@ impl Connection {
             self.socket.input.len()
         };
         self.pace.count(&self.client.front, unfinished)?;
-        let can_answer = self.input_waits_for == Some(Obstacle::Answers) && self.can_answer();
+        let can_answer = self.pause == Some(Pause::Answers) && self.can_answer();
         Ok(can_answer || (is_cut && self.output.room() > 0))
     }
 
     async fn take_input(&mut self) -> Result<(), End> {
-        self.input_waits_for = None;
+        self.pause = None;
         let mut has_lease = false;
         while !self.socket.input.is_empty() {
             let is_publish = mqtt_wire::is_publish(&self.socket.input);
-            self.input_waits_for = self.obstacle(is_publish);
-            if self.input_waits_for.is_some() {
+            self.pause = self.pause_before(is_publish);
+            if self.pause.is_some() {
                 break;
             }
             let bytes_max = self.mqtt.config.packet_bytes_max;
@@ -196,15 +197,15 @@ impl Connection {
                 }
             }
         }
-        if !self.held.is_empty() {
-            Box::pin(self.release_held()).await?;
+        if !self.deferred.is_empty() {
+            Box::pin(self.release_deferred()).await?;
         }
         Ok(())
     }
 
     /// Handles a packet that must not overtake the publishes before it.
     async fn take_rare(&mut self, packet: Packet) -> Result<(), End> {
-        self.release_held().await?;
+        self.release_deferred().await?;
         self.flush();
         let limit = self.client.front.config.operation_timeout;
         match packet {
@@ -220,13 +221,13 @@ impl Connection {
         }
     }
 
-    fn obstacle(&mut self, is_publish: bool) -> Option<Obstacle> {
+    fn pause_before(&mut self, is_publish: bool) -> Option<Pause> {
         if !self.can_answer() {
-            return Some(Obstacle::Answers);
+            return Some(Pause::Answers);
         }
-        let session = &mut is_publish.then(|| self.link())?.session;
+        let session = &mut is_publish.then(|| self.queues())?.session;
         session.block_if_short();
-        (session.is_blocked() || session.is_full()).then_some(Obstacle::Queues)
+        (session.is_blocked() || session.is_full()).then_some(Pause::Queues)
     }
 
     fn can_answer(&self) -> bool {
@@ -234,18 +235,18 @@ impl Connection {
     }
 
     fn is_blocked(&self) -> bool {
-        self.link
+        self.queues
             .as_ref()
-            .is_some_and(|link| link.session.is_blocked())
+            .is_some_and(|queues| queues.session.is_blocked())
     }
 
     fn listens(&self) -> bool {
-        self.input_waits_for.is_none() && self.pace.has_room()
+        self.pause.is_none() && self.pace.has_room()
     }
 
     fn flush(&mut self) {
-        if let Some(link) = &mut self.link {
-            link.flush(&self.client.front.metrics);
+        if let Some(queues) = &mut self.queues {
+            queues.flush(&self.client.front.metrics);
         }
         if let Some(publisher) = &mut self.publisher {
             publisher.flush(&self.client);
@@ -257,7 +258,7 @@ impl Connection {
         self.flush();
         if self.is_unsaved() {
             let limit = self.client.front.config.operation_timeout;
-            timeout(limit, Box::pin(self.save_flights())).await??;
+            timeout(limit, Box::pin(self.save_in_flight())).await??;
         }
         Ok(())
     }
@@ -266,16 +267,16 @@ impl Connection {
         self.subscriptions.is_stored && (self.inbound.is_changed() || self.outbound.is_changed())
     }
 
-    async fn save_flights(&mut self) -> Result<(), End> {
-        self.save(None, Some(self.flights())).await?;
+    async fn save_in_flight(&mut self) -> Result<(), End> {
+        self.save(None, Some(self.in_flight())).await?;
         self.settle_received().await?;
         self.inbound.mark_as_saved();
         self.outbound.mark_as_saved();
         Ok(())
     }
 
-    fn flights(&self) -> Flights {
-        Flights {
+    fn in_flight(&self) -> InFlight {
+        InFlight {
             received: self.inbound.received(),
             sent: self.outbound.saved(),
         }
@@ -285,12 +286,12 @@ impl Connection {
     async fn save(
         &self,
         subscriptions: Option<Vec<Subscription>>,
-        flights: Option<Flights>,
+        in_flight: Option<InFlight>,
     ) -> Result<(), End> {
         let command = Command::Save {
             connection: self.number,
             subscriptions,
-            flights,
+            in_flight,
         };
         match self.mqtt.sessions.ask(&self.key, command).await {
             Reply::Done => Ok(()),
@@ -309,15 +310,15 @@ impl Connection {
             .flatten()
             .min();
         let (session, events) = self
-            .link
+            .queues
             .as_mut()
-            .map(|link| (&link.session, &mut link.events))
+            .map(|queues| (&queues.session, &mut queues.events))
             .unzip();
         let inbox = self
             .member
             .as_ref()
             .filter(|_| self.output.room() > 0 && self.replays.is_empty());
-        let awaits_queues = self.input_waits_for == Some(Obstacle::Queues);
+        let awaits_queues = self.pause == Some(Pause::Queues);
         let capacity = session
             .filter(|_| awaits_queues)
             .map(|session| session.capacity().boxed());
@@ -355,24 +356,15 @@ impl Connection {
     }
 
     fn read(&mut self) -> Result<(), End> {
-        let before = self.socket.input.len();
         let is_short = self
-            .link
+            .queues
             .as_ref()
-            .is_some_and(|link| link.session.is_short());
-        match if is_short {
-            self.socket.try_read_little()?
-        } else {
-            self.socket.try_read()?
-        } {
-            Read::Some => {
-                self.received_at = Instant::now();
-                self.received_bytes += (self.socket.input.len() - before) as u64;
-                Ok(())
-            }
-            Read::Nothing => Ok(()),
-            Read::End => Err(io::Error::from(io::ErrorKind::UnexpectedEof).into()),
+            .is_some_and(|queues| queues.session.is_short());
+        if let Some(bytes) = input::read(&mut self.socket, is_short)? {
+            self.received_at = Instant::now();
+            self.received_bytes += bytes;
         }
+        Ok(())
     }
 
     fn check_deadlines(&mut self) -> Result<(), End> {
@@ -412,8 +404,8 @@ impl Connection {
     fn rest(&mut self) {
         self.publisher = None;
         self.inbound.shrink();
-        let is_idle = self.inbound.is_empty() && self.input_waits_for.is_none();
-        self.link.take_if(|link| is_idle && link.is_idle());
+        let is_idle = self.inbound.is_empty() && self.pause.is_none();
+        self.queues.take_if(|queues| is_idle && queues.is_idle());
     }
 }
 

@@ -52,7 +52,7 @@ pub struct Parts {
     pub leaders: Leaders,
 }
 
-/// What all MQTT connections of a broker share.
+/// The state that all MQTT connections of a broker share.
 pub struct Mqtt {
     config: Config,
     front: Arc<Front>,

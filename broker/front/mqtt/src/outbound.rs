@@ -28,10 +28,11 @@ pub(crate) struct Stored {
     is_released: bool,
 }
 
-/// What a session stores of its deliveries.
+/// The stored state of a session's deliveries.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Saved {
-    flights: Vec<Stored>,
+    #[serde(rename = "flights")]
+    in_flight: Vec<Stored>,
     /// The client has these messages, and their queue may not have the acknowledgements.
     released_marks: Vec<u64>,
 }
@@ -40,7 +41,7 @@ pub(crate) struct Saved {
 #[derive(Debug)]
 pub(crate) struct Outbound<R> {
     window: u16,
-    flights: Vec<Flight<R>>,
+    in_flight: Vec<Delivery<R>>,
     /// Deliveries that were sent on an earlier connection, without a PUBREC. The queue may deliver them again.
     reserved: Vec<Stored>,
     released_marks: Vec<u64>,
@@ -52,7 +53,7 @@ pub(crate) struct Outbound<R> {
 }
 
 #[derive(Debug)]
-struct Flight<R> {
+struct Delivery<R> {
     id: u16,
     mark: u64,
     receipt: Option<R>,
@@ -93,7 +94,7 @@ pub(crate) enum Decision {
 
 impl Saved {
     pub(crate) fn is_empty(&self) -> bool {
-        self.flights.is_empty() && self.released_marks.is_empty()
+        self.in_flight.is_empty() && self.released_marks.is_empty()
     }
 }
 
@@ -102,21 +103,25 @@ impl<R> Outbound<R> {
     pub(crate) fn resumed(window: u16, saved: Saved) -> (Self, Vec<u16>) {
         let mut outbound = Self {
             window: window.min(QUEUE_IDS),
-            flights: Vec::new(),
+            in_flight: Vec::new(),
             reserved: Vec::new(),
             released_marks: saved.released_marks,
             recent_marks: Vec::new(),
             last_other_id: QUEUE_IDS,
             is_changed: false,
         };
-        for stored in saved.flights {
+        for stored in saved.in_flight {
             if stored.is_released || stored.id > QUEUE_IDS {
                 outbound.release(stored, stored.is_released);
             } else {
                 outbound.reserved.push(stored);
             }
         }
-        let due = outbound.flights.iter().map(|flight| flight.id).collect();
+        let due = outbound
+            .in_flight
+            .iter()
+            .map(|delivery| delivery.id)
+            .collect();
         (outbound, due)
     }
 
@@ -125,11 +130,11 @@ impl<R> Outbound<R> {
     }
 
     pub(crate) fn len(&self) -> usize {
-        self.flights.len()
+        self.in_flight.len()
     }
 
     pub(crate) fn has_room(&self) -> bool {
-        self.flights.len() < usize::from(self.window)
+        self.in_flight.len() < usize::from(self.window)
     }
 
     pub(crate) fn decide(&mut self, offer: Offer) -> Decision {
@@ -145,7 +150,7 @@ impl<R> Outbound<R> {
             return Decision::Send(self.other_id());
         };
         let id = 1 + u16::try_from(position % u64::from(QUEUE_IDS)).unwrap_or_default();
-        if self.flights.iter().any(|flight| flight.id == id) {
+        if self.in_flight.iter().any(|delivery| delivery.id == id) {
             return Decision::Wait;
         }
         let is_other =
@@ -169,7 +174,7 @@ impl<R> Outbound<R> {
         } else {
             Stage::Unacknowledged
         };
-        self.flights.push(Flight {
+        self.in_flight.push(Delivery {
             id,
             mark: offer.mark,
             receipt,
@@ -195,20 +200,20 @@ impl<R> Outbound<R> {
             self.is_changed = true;
             return (true, None);
         }
-        let mut flights = self.flights.iter_mut();
-        let Some(flight) =
-            flights.find(|flight| flight.id == id && flight.stage != Stage::Unacknowledged)
+        let mut in_flight = self.in_flight.iter_mut();
+        let Some(delivery) =
+            in_flight.find(|delivery| delivery.id == id && delivery.stage != Stage::Unacknowledged)
         else {
             return (false, None);
         };
-        self.is_changed |= flight.stage == Stage::Unreceived;
-        flight.stage = Stage::Released;
-        if flight.mark != 0 && flight.receipt.is_some() {
+        self.is_changed |= delivery.stage == Stage::Unreceived;
+        delivery.stage = Stage::Released;
+        if delivery.mark != 0 && delivery.receipt.is_some() {
             let excess = (self.recent_marks.len() + 1).saturating_sub(2 * usize::from(self.window));
             self.recent_marks.drain(..excess);
-            self.recent_marks.push(flight.mark);
+            self.recent_marks.push(delivery.mark);
         }
-        (true, flight.receipt.take())
+        (true, delivery.receipt.take())
     }
 
     /// PUBCOMP. It needs no save: a repeated PUBREL does no harm.
@@ -227,21 +232,21 @@ impl<R> Outbound<R> {
 
     pub(crate) fn saved(&self) -> Saved {
         let exact = self
-            .flights
+            .in_flight
             .iter()
-            .filter(|flight| flight.stage != Stage::Unacknowledged);
-        let flights = exact.map(|flight| Stored {
-            id: flight.id,
-            mark: flight.mark,
-            is_released: flight.stage == Stage::Released,
+            .filter(|delivery| delivery.stage != Stage::Unacknowledged);
+        let in_flight = exact.map(|delivery| Stored {
+            id: delivery.id,
+            mark: delivery.mark,
+            is_released: delivery.stage == Stage::Released,
         });
         Saved {
-            flights: self.reserved.iter().copied().chain(flights).collect(),
+            in_flight: self.reserved.iter().copied().chain(in_flight).collect(),
             released_marks: self.released_marks.clone(),
         }
     }
 
-    /// `has_arrived` is whether the client has said that it has the message. Otherwise the flight gets no mark, so that its
+    /// `has_arrived` is whether the client has said that it has the message. Otherwise the delivery gets no mark, so that its
     /// message is not skipped.
     fn release(&mut self, stored: Stored, has_arrived: bool) {
         let mark = if has_arrived { stored.mark } else { 0 };
@@ -250,7 +255,7 @@ impl<R> Outbound<R> {
             self.released_marks.drain(..excess);
             self.released_marks.push(mark);
         }
-        self.flights.push(Flight {
+        self.in_flight.push(Delivery {
             id: stored.id,
             mark,
             receipt: None,
@@ -260,10 +265,10 @@ impl<R> Outbound<R> {
 
     fn remove(&mut self, id: u16, stage: Stage) -> Option<R> {
         let at = self
-            .flights
+            .in_flight
             .iter()
-            .position(|flight| flight.id == id && flight.stage == stage)?;
-        self.flights.remove(at).receipt
+            .position(|delivery| delivery.id == id && delivery.stage == stage)?;
+        self.in_flight.remove(at).receipt
     }
 
     /// The window is smaller than the number of these ids, so one is free.
@@ -271,9 +276,9 @@ impl<R> Outbound<R> {
         loop {
             self.last_other_id = self.last_other_id.checked_add(1).unwrap_or(QUEUE_IDS + 1);
             if self
-                .flights
+                .in_flight
                 .iter()
-                .all(|flight| flight.id != self.last_other_id)
+                .all(|delivery| delivery.id != self.last_other_id)
             {
                 return self.last_other_id;
             }

@@ -6,11 +6,11 @@
 //!
 //! ```text
 //! connection -> Sessions::ask => coordinator -> table -> records, wills, evictions
-//!            <- residents    <= Evict
+//!            <- local_owners <= Evict
 //! ```
 
 mod coordinator;
-mod residents;
+mod local_owners;
 mod state;
 mod table;
 mod will;
@@ -25,9 +25,9 @@ use broker_vhost::Front;
 use tokio::time::timeout;
 
 use self::coordinator::{Coordinator, Settings};
-pub(crate) use self::residents::Resident;
-use self::residents::Residents;
-pub(crate) use self::state::{Command, Flights, Owner, Previous, Reply, key, split};
+pub(crate) use self::local_owners::LocalOwner;
+use self::local_owners::LocalOwners;
+pub(crate) use self::state::{Command, InFlight, Owner, Previous, Reply, key, split};
 pub(crate) use self::will::Wills;
 use crate::Config;
 use crate::remote::{self, Question};
@@ -40,7 +40,7 @@ const MEMORY_DIVISOR: usize = 2;
 
 pub(crate) struct Sessions {
     runtime: Runtime<Coordinator>,
-    residents: Residents,
+    local_owners: LocalOwners,
     metadata: broker_metadata::Handle,
     mesh: Mesh,
 }
@@ -65,25 +65,25 @@ impl Sessions {
         };
         Self {
             runtime: Runtime::start(settings, options, front.metadata.clone(), roster),
-            residents: Residents::default(),
+            local_owners: LocalOwners::default(),
             metadata: front.metadata.clone(),
             mesh,
         }
     }
 
     /// A new connection of this broker, and its name as an owner. `None` while the broker is fenced.
-    pub(crate) fn enter(&self) -> Option<(Resident, Owner)> {
-        let resident = self.residents.enter();
+    pub(crate) fn enter(&self) -> Option<(LocalOwner, Owner)> {
+        let local_owner = self.local_owners.enter();
         let image = self.metadata.image();
         let broker = image
             .brokers
             .get(&self.metadata.this_broker())
             .filter(|broker| !broker.fenced)?;
         let owner = Owner {
-            life: state::Life::of(broker),
-            connection: resident.number(),
+            registration: state::Registration::of(broker),
+            connection: local_owner.number(),
         };
-        Some((resident, owner))
+        Some((local_owner, owner))
     }
 
     /// Takes the session over. The former owner first gets time to leave.
@@ -93,9 +93,11 @@ impl Sessions {
                 let evict = Question::Evict {
                     connections: vec![owner.connection],
                 };
-                let evicted =
-                    self.mesh
-                        .ask_within::<_, bool>(owner.life.broker, &evict, TAKEOVER_TIMEOUT);
+                let evicted = self.mesh.ask_within::<_, bool>(
+                    owner.registration.broker,
+                    &evict,
+                    TAKEOVER_TIMEOUT,
+                );
                 if let Err(error) = evicted.await {
                     tracing::debug!(%error, "an MQTT session is taken from a broker that does not answer");
                 }
@@ -121,7 +123,7 @@ impl Sessions {
 
     /// Closes connections of this broker. False if they have not ended in time.
     pub(crate) async fn evict(&self, connections: &[u64]) -> bool {
-        timeout(TAKEOVER_TIMEOUT, self.residents.evict(connections))
+        timeout(TAKEOVER_TIMEOUT, self.local_owners.evict(connections))
             .await
             .is_ok()
     }
@@ -146,7 +148,7 @@ impl Sessions {
                 return;
             };
             if std::mem::replace(&mut last, now).is_some() {
-                self.residents.close_all();
+                self.local_owners.close_all();
             }
         }
     }

@@ -38,7 +38,7 @@ pub(crate) enum Source {
 
 /// How a message is delivered, by all subscriptions that match it.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(crate) struct Terms {
+pub(crate) struct DeliveryOptions {
     pub(crate) qos: Qos,
     pub(crate) retain: bool,
     pub(crate) ids: Vec<u32>,
@@ -63,7 +63,7 @@ impl Subscription {
     }
 }
 
-impl Terms {
+impl DeliveryOptions {
     fn add(&mut self, subscription: &Subscription, arrived: &Arrived) {
         self.qos = self.qos.max(subscription.qos().min(arrived.message.qos));
         self.retain |= subscription.retain_as_published && arrived.message.retain;
@@ -112,7 +112,7 @@ impl Subscriptions {
         }
     }
 
-    /// What the session's publishes carry, so that No Local can recognise them.
+    /// The sender id that the session's publishes carry, so that No Local can recognise them.
     pub(crate) fn sender(&self) -> Option<u64> {
         self.all
             .iter()
@@ -120,24 +120,24 @@ impl Subscriptions {
             .then_some(self.own)
     }
 
-    /// The terms of a message from a group's queue. `None` if only the binding matches it.
+    /// The options of a message from a group's queue. `None` if only the binding matches it.
     pub(crate) fn group_terms(
         &self,
         arrived: &Arrived,
         group: &str,
         filter: &str,
-    ) -> Option<Terms> {
+    ) -> Option<DeliveryOptions> {
         let matches =
             !arrived.is_by_filter || arrived.topics().any(|of| topic::matches(filter, of));
-        let mut terms = Terms::default();
-        terms.add(self.get(Some(group), filter).filter(|_| matches)?, arrived);
-        Some(terms)
+        let mut options = DeliveryOptions::default();
+        options.add(self.get(Some(group), filter).filter(|_| matches)?, arrived);
+        Some(options)
     }
 
-    /// The terms of a message from the fan-out or the session's queue. `None` if this copy is not delivered.
-    pub(crate) fn terms(&self, arrived: &Arrived, came_by: Source) -> Option<Terms> {
+    /// The options of a message from the fan-out or the session's queue. `None` if this copy is not delivered.
+    pub(crate) fn options(&self, arrived: &Arrived, came_by: Source) -> Option<DeliveryOptions> {
         let is_own = arrived.message.sender == Some(self.own);
-        let (mut terms, mut best) = (Terms::default(), None);
+        let (mut options, mut best) = (DeliveryOptions::default(), None);
         for subscription in &self.all {
             let is_excluded = subscription.group.is_some() || (subscription.no_local && is_own);
             if !is_excluded
@@ -145,7 +145,7 @@ impl Subscriptions {
                     .topics()
                     .any(|of| topic::matches(&subscription.filter, of))
             {
-                terms.add(subscription, arrived);
+                options.add(subscription, arrived);
                 // If the fan-out and the queue both have a copy, the queue's is delivered.
                 if best != Some(Source::SessionQueue) {
                     best = Some(self.source(subscription));
@@ -154,9 +154,9 @@ impl Subscriptions {
         }
         if came_by == Source::SessionQueue && !arrived.is_by_filter && best != Some(came_by) {
             // A client of another protocol has addressed the session's queue.
-            terms.qos = arrived.message.qos.min(Qos::AtLeastOnce);
-            return Some(terms);
+            options.qos = arrived.message.qos.min(Qos::AtLeastOnce);
+            return Some(options);
         }
-        (best == Some(came_by)).then_some(terms)
+        (best == Some(came_by)).then_some(options)
     }
 }

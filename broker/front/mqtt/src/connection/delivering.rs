@@ -18,7 +18,7 @@ use super::{Connection, End};
 use crate::message::{Arrived, Message};
 use crate::outbound::{Decision, Offer};
 use crate::retained::{Next, Search};
-use crate::subscriptions::{Source, Subscription, Terms};
+use crate::subscriptions::{DeliveryOptions, Source, Subscription};
 use crate::{names, sessions};
 
 /// A message that has left its queue in time is still sent for this long after its expiry. Expiries count whole seconds.
@@ -34,7 +34,7 @@ pub(super) struct Replay {
 /// A message with all that its PUBLISH needs.
 struct Outgoing<'a> {
     message: &'a Message,
-    terms: Terms,
+    options: DeliveryOptions,
     /// The position in the session's queue.
     position: Option<u64>,
     delivery: Option<&'a Delivery>,
@@ -74,10 +74,10 @@ impl Connection {
         for event in events {
             match event {
                 Event::Confirmed { confirms, .. } => self.take_confirms(&confirms),
-                Event::Delivered { deliveries, .. } => self.link().pending.extend(deliveries),
+                Event::Delivered { deliveries, .. } => self.queues().pending.extend(deliveries),
                 Event::Cancelled { consumer, .. } | Event::TimedOut { consumer, .. } => {
                     if let Some(lost) = self
-                        .link()
+                        .queues()
                         .consumers
                         .iter()
                         .find(|consuming| consuming.consumer == consumer)
@@ -129,12 +129,12 @@ impl Connection {
                     continue;
                 }
             };
-            let terms = Terms {
+            let options = DeliveryOptions {
                 qos: found.qos.min(replay.qos),
                 retain: true,
                 ids: replay.id.into_iter().collect(),
             };
-            if terms.qos != Qos::AtMostOnce && !self.outbound.has_room() {
+            if options.qos != Qos::AtMostOnce && !self.outbound.has_room() {
                 return;
             }
             replay.search.after = Some(found.topic.clone());
@@ -142,7 +142,7 @@ impl Connection {
                 self.offer(
                     &Outgoing {
                         message,
-                        terms,
+                        options,
                         position: None,
                         delivery: None,
                     },
@@ -155,28 +155,28 @@ impl Connection {
     }
 
     fn deliver_queued(&mut self, sent: &mut Sent) {
-        let Some(mut link) = self.link.take_if(|link| !link.pending.is_empty()) else {
+        let Some(mut queues) = self.queues.take_if(|queues| !queues.pending.is_empty()) else {
             return;
         };
         let now_ms = wall_ms();
         while self.output.room() > 0
-            && let Some(delivery) = link.pending.front()
+            && let Some(delivery) = queues.pending.front()
         {
             let receipt = delivery.receipt;
-            let Some(consuming) = link
+            let Some(consuming) = queues
                 .consumers
                 .iter()
                 .find(|of| of.consumer == receipt.consumer)
             else {
                 // The client has left its group. Another member gets the message.
-                link.session.settle([receipt], Outcome::Requeue);
-                link.pending.pop_front();
+                queues.session.settle([receipt], Outcome::Requeue);
+                queues.pending.pop_front();
                 continue;
             };
             let arrived = Arrived::of(delivery, &self.mqtt.config.exchange);
-            let (terms, position) = match &consuming.shared {
+            let (options, position) = match &consuming.shared {
                 None => (
-                    self.subscriptions.terms(&arrived, Source::SessionQueue),
+                    self.subscriptions.options(&arrived, Source::SessionQueue),
                     Some(receipt.position),
                 ),
                 Some((group, filter)) => (
@@ -184,23 +184,23 @@ impl Connection {
                     None,
                 ),
             };
-            let outgoing = |terms| Outgoing {
+            let outgoing = |options| Outgoing {
                 message: &arrived.message,
-                terms,
+                options,
                 position,
                 delivery: Some(delivery),
             };
-            match terms.map_or(Fate::Done, |terms| {
-                self.offer(&outgoing(terms), now_ms, sent)
+            match options.map_or(Fate::Done, |options| {
+                self.offer(&outgoing(options), now_ms, sent)
             }) {
                 Fate::InFlight => {}
-                Fate::Done => link.acknowledged.push(receipt),
-                Fate::TooLarge => link.session.settle([receipt], Outcome::Reject),
+                Fate::Done => queues.acknowledged.push(receipt),
+                Fate::TooLarge => queues.session.settle([receipt], Outcome::Reject),
                 Fate::Later => break,
             }
-            link.pending.pop_front();
+            queues.pending.pop_front();
         }
-        self.link = Some(link);
+        self.queues = Some(queues);
     }
 
     fn deliver_fanned(&mut self, sent: &mut Sent) -> Result<(), End> {
@@ -216,11 +216,11 @@ impl Connection {
         }
         let now_ms = wall_ms();
         for fanned in messages {
-            if let Some(terms) = self.subscriptions.terms(&fanned.arrived, Source::FanOut) {
+            if let Some(options) = self.subscriptions.options(&fanned.arrived, Source::FanOut) {
                 self.offer(
                     &Outgoing {
                         message: &fanned.arrived.message,
-                        terms,
+                        options,
                         position: None,
                         delivery: None,
                     },
@@ -236,7 +236,7 @@ impl Connection {
     fn offer(&mut self, outgoing: &Outgoing<'_>, now_ms: i64, sent: &mut Sent) -> Fate {
         let Outgoing {
             message,
-            ref terms,
+            ref options,
             position,
             delivery,
         } = *outgoing;
@@ -248,16 +248,17 @@ impl Connection {
         {
             return Fate::Done;
         }
-        let is_marked = terms.qos == Qos::ExactlyOnce && self.subscriptions.is_stored;
+        let is_marked = options.qos == Qos::ExactlyOnce && self.subscriptions.is_stored;
         let mark = position
             .filter(|_| is_marked)
             .map_or(0, |position| mark(position, message));
         let offer = Offer {
-            qos: terms.qos,
+            qos: options.qos,
             position,
             mark,
         };
-        let packet_id = match (terms.qos != Qos::AtMostOnce).then(|| self.outbound.decide(offer)) {
+        let packet_id = match (options.qos != Qos::AtMostOnce).then(|| self.outbound.decide(offer))
+        {
             None => 0,
             Some(Decision::Send(packet_id)) => packet_id,
             Some(Decision::Skip) => return Fate::Done,
@@ -277,13 +278,13 @@ impl Connection {
         let (topic, alias) = self.aliases.shorten(&topic);
         let head = PublishHead {
             dup,
-            qos: terms.qos,
-            retain: terms.retain,
+            qos: options.qos,
+            retain: options.retain,
             topic,
             packet_id,
             alias,
             expiry_s: message.expiry_s(now_ms),
-            subscription_ids: &terms.ids,
+            subscription_ids: &options.ids,
             forwarded: &message.forwarded,
         };
         let (version, payload) = (self.encoder.version, &message.payload);
@@ -293,7 +294,7 @@ impl Connection {
         }
         head.write(version, payload.len(), self.output.buffer());
         self.output
-            .push_payload(payload, delivery, terms.retain && delivery.is_none());
+            .push_payload(payload, delivery, options.retain && delivery.is_none());
         self.aliases.sent(topic, alias);
         sent.count(packet_id == 0, dup);
         if packet_id == 0 {
@@ -317,9 +318,9 @@ impl Connection {
         let (is_known, receipt) = self.outbound.received(ack.packet_id);
         match self.subscriptions.is_stored {
             true => self
-                .link
+                .queues
                 .iter_mut()
-                .for_each(|link| link.received.extend(receipt)),
+                .for_each(|queues| queues.received.extend(receipt)),
             false => self.settle(receipt, ack.reason),
         }
         let reason = if is_known {
@@ -338,36 +339,40 @@ impl Connection {
 
     /// A client that answers with an error has the message dead-lettered, as in RabbitMQ.
     fn settle(&mut self, receipt: Option<Receipt>, reason: Reason) {
-        let (Some(receipt), Some(link)) = (receipt, &mut self.link) else {
+        let (Some(receipt), Some(queues)) = (receipt, &mut self.queues) else {
             return;
         };
         match reason.is_error() {
             true => consumer::settle(
-                &mut link.session,
+                &mut queues.session,
                 [receipt].into_iter(),
                 Outcome::Reject,
                 &self.client.front.metrics,
             ),
-            false => link.acknowledged.push(receipt),
+            false => queues.acknowledged.push(receipt),
         }
     }
 
     /// Acknowledges the messages that have had their PUBREC, and waits until the session's queue has heard of it. After the
     /// PUBREL the client would take a redelivery for a new message.
     pub(super) async fn settle_received(&mut self) -> Result<(), End> {
-        let Some(link) = self.link.as_mut().filter(|link| !link.received.is_empty()) else {
+        let Some(queues) = self
+            .queues
+            .as_mut()
+            .filter(|queues| !queues.received.is_empty())
+        else {
             return Ok(());
         };
-        link.acknowledged.extend(&link.received);
-        link.flush(&self.client.front.metrics);
-        if let Some(queue) = link
+        queues.acknowledged.extend(&queues.received);
+        queues.flush(&self.client.front.metrics);
+        if let Some(queue) = queues
             .session_queue()
             .map(|consuming| consuming.queue.clone())
         {
-            let answered = link.session.stats(&queue).await;
+            let answered = queues.session.stats(&queue).await;
             answered.map_err(|error| violation(Outage::of(&queue, "acknowledging in", &error)))?;
         }
-        link.received.clear();
+        queues.received.clear();
         Ok(())
     }
 }

@@ -21,8 +21,8 @@ use crate::sessions::Command;
 /// How long a connection that ends waits for the confirms of its publishes, and for each later step.
 const STEP_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// How long it waits for its last retained messages to be stored. The first of a cluster creates their topic.
-const HELD_TIMEOUT: Duration = Duration::from_secs(8);
+/// How long a connection that ends waits for its last retained messages to be stored. The first of a cluster creates their topic.
+const DEFERRED_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// A stopping broker closes about this many connections in a second, and all within [`DRAIN_MAX`].
 const DRAINED_PER_SECOND: u64 = 2_000;
@@ -62,7 +62,7 @@ impl Connection {
         };
         self.report(&end);
         let _is_released = matches!(
-            timeout(HELD_TIMEOUT, Box::pin(self.release_held())).await,
+            timeout(DEFERRED_TIMEOUT, Box::pin(self.release_deferred())).await,
             Ok(Ok(()))
         );
         let _in_time = timeout(STEP_TIMEOUT, Box::pin(self.finish_publishes()))
@@ -93,12 +93,12 @@ impl Connection {
                 tracing::debug!(client_id = ?self.client_id, ?failed, "the queue of an MQTT session keeps its former expiry")
             }
         }
-        let flights = self.subscriptions.is_stored.then(|| self.flights());
+        let in_flight = self.subscriptions.is_stored.then(|| self.in_flight());
         let command = Command::Disconnect {
             connection: self.number,
             expiry_s,
             sends_will,
-            flights,
+            in_flight,
         };
         self.close(output, Some(command), stop).await;
     }
@@ -160,25 +160,29 @@ impl Connection {
             if self.inbound.is_empty() {
                 return;
             }
-            let events = self.link().events.recv().await;
+            let events = self.queues().events.recv().await;
             let _is_consuming = self.take_events(events).is_ok();
         }
     }
 
     /// Gives the unacknowledged messages back to a lasting session's queue, and gives that queue the session's last expiry.
     async fn release_queue(&mut self, expiry_s: u32) -> Result<(), End> {
-        let Some(link) = self.link.as_mut().filter(|_| self.subscriptions.is_stored) else {
+        let Some(queues) = self
+            .queues
+            .as_mut()
+            .filter(|_| self.subscriptions.is_stored)
+        else {
             return Ok(());
         };
-        let Some(consumed) = link
+        let Some(consumed) = queues
             .session_queue()
             .map(|consuming| consuming.queue.clone())
         else {
             return Ok(());
         };
-        link.session.close_channel(link.channel);
+        queues.session.close_channel(queues.channel);
         // The queue answers this after it has removed the consumer.
-        let _has_left = link.session.stats(&consumed).await.is_ok();
+        let _has_left = queues.session.stats(&consumed).await.is_ok();
         let Some(queue) = self.session_queue().filter(|queue| queue.id == consumed.id) else {
             return Ok(());
         };
@@ -210,18 +214,18 @@ impl Connection {
             client,
             key,
             socket,
-            link,
+            queues,
             member,
             tracked,
             ..
         } = *self;
-        let consumers = link.as_ref().map_or(0, |link| link.consumers.len());
+        let consumers = queues.as_ref().map_or(0, |queues| queues.consumers.len());
         client
             .front
             .metrics
             .consumers
             .dec_by(i64::try_from(consumers).unwrap_or_default());
-        drop((link, member, tracked));
+        drop((queues, member, tracked));
         // The client's next connection must not wait until this socket is drained.
         tokio::spawn(socket.finish(output));
         if timeout(

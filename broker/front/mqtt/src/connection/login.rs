@@ -11,20 +11,20 @@ use broker_net::socket::{Read, Socket};
 use broker_net::{Certificate, PendingLogin};
 use broker_vhost::listening::{self, Accepted, Opened};
 use broker_vhost::login::Claim;
-use broker_vhost::revocation::Revocation;
+use broker_vhost::revocation::{self, Revocation};
 use broker_vhost::slow::Pace;
 use broker_vhost::topology::Client;
 use bytes::BytesMut;
 use machine::metadata::image::Image;
 use machine::value::Value;
 use mqtt_wire::{Auth, ConnAck, Connect, Encoder, Reason, Version, Violation};
-use tokio::time::{Instant, timeout};
+use tokio::time::Instant;
 use uuid::Uuid;
 
 use super::{Aliases, Connection, End, Output, tracked};
 use crate::inbound::Inbound;
 use crate::outbound::{Outbound, Saved};
-use crate::sessions::{self, Resident};
+use crate::sessions::{self, LocalOwner};
 use crate::subscriptions::Subscriptions;
 use crate::{Mqtt, names, scope};
 
@@ -49,7 +49,7 @@ struct Admitted {
 pub(super) async fn open(
     mqtt: &Arc<Mqtt>,
     accepted: Accepted,
-) -> Option<(Box<Connection>, Resident)> {
+) -> Option<(Box<Connection>, LocalOwner)> {
     let Accepted {
         socket,
         origin,
@@ -57,20 +57,13 @@ pub(super) async fn open(
         stop,
     } = accepted;
     let (front, peer) = (&mqtt.front, origin.address);
-    // Followed from before the login, so that no change is missed.
-    let mut access_changes = front.security.changes();
-    access_changes.mark_unchanged();
+    let access_changes = revocation::watch_changes(front);
     let admitting = async {
         let opened = listening::open(front, socket, &origin, SUBPROTOCOLS).await?;
         admit(mqtt, opened, &origin, pending.as_ref()).await
     };
-    let admitting = async {
-        match &pending {
-            Some(pending) => pending.unless_evicted(admitting).await.unwrap_or(Ok(None)),
-            None => admitting.await,
-        }
-    };
-    let admitting = Box::pin(timeout(front.config.handshake_timeout, admitting));
+    let deadline = Instant::now() + front.config.handshake_timeout;
+    let admitting = listening::guard_handshake(pending.as_ref(), deadline, Box::pin(admitting));
     let admitted = match stop.run_until_cancelled(admitting).await? {
         Ok(admitted) => admitted
             .inspect_err(
@@ -89,7 +82,7 @@ pub(super) async fn open(
         client,
         client_id,
     } = admitted;
-    let Some((resident, owner)) = mqtt.sessions.enter() else {
+    let Some((local_owner, owner)) = mqtt.sessions.enter() else {
         let fenced = Violation::new(
             Reason::SERVER_UNAVAILABLE,
             "this broker is fenced; connect to another one",
@@ -122,12 +115,12 @@ pub(super) async fn open(
             .then(|| Duration::from_millis(u64::from(connect.keep_alive_s) * 1_500)),
         received_at: Instant::now(),
         received_bytes: 0,
-        input_waits_for: None,
-        link: None,
+        pause: None,
+        queues: None,
         publisher: None,
         rests_at: None,
         inbound: Inbound::default(),
-        held: VecDeque::new(),
+        deferred: VecDeque::new(),
         subscriptions: Subscriptions::new(&client_id, false, Vec::new()),
         member: None,
         replays: VecDeque::new(),
@@ -137,7 +130,7 @@ pub(super) async fn open(
         socket,
     });
     match Box::pin(connection.begin(&connect, owner, &stop)).await {
-        Ok(()) => Some((connection, resident)),
+        Ok(()) => Some((connection, local_owner)),
         Err(refusal) => {
             Box::pin(connection.leave_refused(refusal, &stop)).await;
             None

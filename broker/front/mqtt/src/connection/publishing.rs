@@ -14,7 +14,7 @@ use crate::message::Message;
 use crate::sessions;
 
 /// A publish that is retained before it is routed, or that waits behind a retained one.
-pub(super) struct Held {
+pub(super) struct Deferred {
     message: Message,
     /// `None` at QoS 0.
     number: Option<u64>,
@@ -61,24 +61,24 @@ impl Connection {
         };
         match routed {
             Err(violation) => return self.refuse(number, violation),
-            Ok(_) if message.retain || !self.held.is_empty() => {
-                self.held.push_back(Held { message, number })
+            Ok(_) if message.retain || !self.deferred.is_empty() => {
+                self.deferred.push_back(Deferred { message, number })
             }
             Ok(routed) => self.send(routed, number),
         }
         Ok(())
     }
 
-    /// Stores the retained messages among the held publishes, and then routes them all in their order.
-    pub(super) async fn release_held(&mut self) -> Result<(), End> {
-        if self.held.is_empty() {
+    /// Stores the retained messages among the deferred publishes, and then routes them all in their order.
+    pub(super) async fn release_deferred(&mut self) -> Result<(), End> {
+        if self.deferred.is_empty() {
             return Ok(());
         }
         self.flush();
         let retained: Vec<&Message> = self
-            .held
+            .deferred
             .iter()
-            .map(|held| &held.message)
+            .map(|deferred| &deferred.message)
             .filter(|message| message.retain)
             .collect();
         let scope = sessions::split(&self.key).0.into();
@@ -90,7 +90,7 @@ impl Connection {
         self.received_at = Instant::now();
         self.await_lease().await;
         let mut outcome = Ok(());
-        for Held { message, number } in std::mem::take(&mut self.held) {
+        for Deferred { message, number } in std::mem::take(&mut self.deferred) {
             let routed = match message.retain.then(|| refusals.next()).flatten().flatten() {
                 Some(full) => Err(Violation::new(Reason::QUOTA_EXCEEDED, full.to_string())),
                 None => self.route(&message),
@@ -125,12 +125,12 @@ impl Connection {
         {
             self.inbound.note_no_subscribers(number);
         }
-        self.link();
-        if let (Some(publisher), Some(link)) = (&mut self.publisher, &mut self.link) {
+        self.queues();
+        if let (Some(publisher), Some(queues)) = (&mut self.publisher, &mut self.queues) {
             publisher.send(
                 &self.client,
-                &mut link.session,
-                link.channel,
+                &mut queues.session,
+                queues.channel,
                 number,
                 routed,
             );

@@ -28,8 +28,8 @@ const EXPIRY_S_MAX: u32 = 315_360_000;
 /// The least time for which the queue of a group outlives its last member.
 const GROUP_EXPIRY_S_MIN: u32 = 5;
 
-/// The connection's way to the queues.
-pub(super) struct Link {
+/// The connection's queue session, with its consumers and unsettled deliveries.
+pub(super) struct QueueSession {
     pub(super) session: Session,
     pub(super) events: Events,
     pub(super) channel: ChannelId,
@@ -50,7 +50,7 @@ pub(super) struct Consuming {
     pub(super) shared: Option<(Box<str>, Box<str>)>,
 }
 
-impl Link {
+impl QueueSession {
     pub(super) fn flush(&mut self, metrics: &Metrics) {
         if !self.acknowledged.is_empty() {
             consumer::settle(
@@ -75,17 +75,12 @@ impl Link {
 }
 
 impl Connection {
-    pub(super) fn link(&mut self) -> &mut Link {
-        self.link.get_or_insert_with(|| {
-            let front = &self.client.front;
-            let (mut session, events) = front.queues.open();
-            session.mark_as_live();
-            if let Some(wait_max) = front.config.publish_wait_max {
-                session.wait_at_most(wait_max);
-            }
+    pub(super) fn queues(&mut self) -> &mut QueueSession {
+        self.queues.get_or_insert_with(|| {
+            let (mut session, events) = self.client.front.open_session();
             self.rests_at
                 .get_or_insert_with(|| Instant::now() + REST_AFTER);
-            Box::new(Link {
+            Box::new(QueueSession {
                 channel: session.open_channel(),
                 session,
                 events,
@@ -179,14 +174,14 @@ impl Connection {
         self.member.take_if(|member| {
             !member.retain(|filter| present.of(Source::FanOut).any(|of| *of.filter == *filter))
         });
-        if let Some(link) = &mut self.link {
+        if let Some(queues) = &mut self.queues {
             let is_left = |of: &mut Consuming| {
                 of.shared
                     .as_ref()
                     .is_some_and(|(group, filter)| present.get(Some(group), filter).is_none())
             };
-            for consuming in link.consumers.extract_if(.., is_left) {
-                link.session.cancel(consuming.consumer);
+            for consuming in queues.consumers.extract_if(.., is_left) {
+                queues.session.cancel(consuming.consumer);
                 self.client.front.metrics.consumers.dec();
             }
         }
@@ -272,7 +267,7 @@ impl Connection {
             arguments,
             ..Declare::default()
         };
-        let hosts = self.link().session.caller();
+        let hosts = self.queues().session.caller();
         let declared = Box::pin(topology::queue::declare(&self.client, &hosts, &declare)).await;
         // Another member of a group may have been first, with another expiry.
         self.client
@@ -302,11 +297,11 @@ impl Connection {
         shared: Option<(Box<str>, Box<str>)>,
     ) -> Result<(), Violation> {
         let prefetch = self.outbound.window();
-        self.link();
-        let Some(link) = self
-            .link
+        self.queues();
+        let Some(queues) = self
+            .queues
             .as_mut()
-            .filter(|link| link.consumers.iter().all(|of| of.shared != shared))
+            .filter(|queues| queues.consumers.iter().all(|of| of.shared != shared))
         else {
             return Ok(());
         };
@@ -318,19 +313,19 @@ impl Connection {
         };
         let (queue, attaching) = consumer::attach(
             &self.client,
-            &mut link.session,
-            link.channel,
+            &mut queues.session,
+            queues.channel,
             &queue.name,
             &wanted,
         )
         .map_err(violation)?;
-        link.has_consumed = true;
+        queues.has_consumed = true;
         attaching
             .attached
             .await
             .map_err(|error| violation(consumer::refused(&queue, &error)))?;
-        link.consumers.reserve_exact(1);
-        link.consumers.push(Consuming {
+        queues.consumers.reserve_exact(1);
+        queues.consumers.push(Consuming {
             consumer: attaching.consumer,
             queue,
             shared,

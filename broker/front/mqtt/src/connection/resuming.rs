@@ -17,13 +17,13 @@ use super::{Connection, End, login};
 use crate::inbound::Inbound;
 use crate::names;
 use crate::outbound::Outbound;
-use crate::sessions::{Command, Flights, Owner, Previous, Reply};
+use crate::sessions::{Command, InFlight, Owner, Previous, Reply};
 use crate::subscriptions::{Subscription, Subscriptions};
 
 /// A CONNECT that has failed after the login.
 pub(super) struct Refusal {
     pub(super) violation: Violation,
-    /// What the coordinator is told, if it may have made this connection the owner.
+    /// The command for the coordinator, if it may have made this connection the owner.
     pub(super) undo: Option<Command>,
 }
 
@@ -94,12 +94,12 @@ impl Connection {
         // The former owner may have changed the queue until now.
         self.await_current_image().await?;
         let was_recorded = matches!(previous, Previous::Resumed { .. });
-        let Some((subscriptions, flights)) = self.recover(previous) else {
+        let Some((subscriptions, in_flight)) = self.recover(previous) else {
             *undo = Some(Command::Disconnect {
                 connection,
                 expiry_s: 0,
                 sends_will: false,
-                flights: None,
+                in_flight: None,
             });
             self.begin_anew(was_recorded).await?;
             self.accept(connect, false);
@@ -113,8 +113,8 @@ impl Connection {
         }
         let releases;
         (self.outbound, releases) =
-            Outbound::resumed(login::window(&self.mqtt, connect), flights.sent);
-        self.inbound = Inbound::resumed(flights.received);
+            Outbound::resumed(login::window(&self.mqtt, connect), in_flight.sent);
+        self.inbound = Inbound::resumed(in_flight.received);
         self.provide(&self.subscriptions.all.clone()).await?;
         self.accept(connect, true);
         for packet_id in releases {
@@ -138,28 +138,28 @@ impl Connection {
     }
 
     /// The state of the session, if it is present.
-    fn recover(&self, previous: Previous) -> Option<(Vec<Subscription>, Flights)> {
+    fn recover(&self, previous: Previous) -> Option<(Vec<Subscription>, InFlight)> {
         let queue = self
             .session_queue()
             .filter(|queue| queue.exclusive.is_none());
         match previous {
             Previous::Resumed {
                 subscriptions,
-                flights,
+                in_flight,
             } => {
                 // Without its queue it has missed messages, and the client must be told.
                 let needs_queue = subscriptions
                     .iter()
                     .any(|subscription| subscription.group.is_none());
-                (queue.is_some() || !needs_queue).then_some((subscriptions, flights))
+                (queue.is_some() || !needs_queue).then_some((subscriptions, in_flight))
             }
-            Previous::Unsaved(flights) => Some((
+            Previous::Unsaved(in_flight) => Some((
                 queue
                     .map(|queue| self.bound_subscriptions(&queue))
                     .unwrap_or_default(),
-                flights,
+                in_flight,
             )),
-            Previous::Unknown => Some((self.bound_subscriptions(&*queue?), Flights::default())),
+            Previous::Unknown => Some((self.bound_subscriptions(&*queue?), InFlight::default())),
             Previous::Ended => None,
         }
     }
@@ -182,7 +182,7 @@ impl Connection {
     async fn begin_anew(&mut self, was_recorded: bool) -> Result<(), End> {
         self.subscriptions.is_stored = self.expiry_s > 0;
         if was_recorded {
-            self.save(Some(Vec::new()), Some(Flights::default()))
+            self.save(Some(Vec::new()), Some(InFlight::default()))
                 .await?;
         }
         if let Some(queue) = self.session_queue() {

@@ -200,7 +200,7 @@ impl Connection {
         let mut all = self.subscriptions.all.iter();
         all.try_for_each(|subscription| self.may_subscribe(subscription, &[Action::Read]))
             .map_err(violation)?;
-        let mut consumers = self.link.iter().flat_map(|link| &link.consumers);
+        let mut consumers = self.queues.iter().flat_map(|queues| &queues.consumers);
         consumers
             .try_for_each(|consuming| self.client.may_consume(&consuming.queue))
             .map_err(violation)

@@ -2,7 +2,6 @@
 
 use std::net::SocketAddr;
 
-use broker_auth::Proof;
 use broker_net::socket::Socket;
 use broker_runtime::clock::wall_ms;
 use broker_vhost::topology::Client;
@@ -18,36 +17,13 @@ pub(super) fn track(
     connect: &Connect,
     (socket, local): (&Socket, SocketAddr),
 ) -> Tracked {
-    let origin = &client.access.permissions.origin;
-    let (web, version) = (
-        if socket.is_websocket() { "Web " } else { "" },
-        connect.version.to_string(),
-    );
+    let web = if socket.is_websocket() { "Web " } else { "" };
+    let version = connect.version.to_string().replace('.', "-");
+    let client_id = Value::String(client_id.to_owned());
     client.front.tracking.enter(tracking::Connection {
-        broker: client.front.metadata.this_broker(),
-        number: 0,
-        name: format!("{} -> {local}", origin.address),
-        peer: origin.address,
-        local,
-        vhost: client.vhost.to_string(),
-        user: client.user.clone(),
-        mechanism: if client.access.login().proof == Proof::Certificate {
-            "EXTERNAL"
-        } else {
-            "PLAIN"
-        }
-        .to_owned(),
-        protocol: Some(format!("{web}MQTT {}", version.replace('.', "-"))),
-        has_tls: origin.listener.protocol.has_tls(),
-        client_properties: Table::from([(
-            "client_id".to_owned(),
-            Value::String(client_id.to_owned()),
-        )]),
-        channel_max: 0,
-        frame_max: 0,
+        client_properties: Table::from([("client_id".to_owned(), client_id)]),
         heartbeat_s: connect.keep_alive_s,
-        connected_at_ms: wall_ms(),
-        activity: None,
+        ..tracking::Connection::of(client, local, format!("{web}MQTT {version}"), wall_ms())
     })
 }
 
@@ -67,24 +43,24 @@ impl Connection {
     fn activity(&self) -> Activity {
         let prefetch = self.outbound.window();
         let channel = self
-            .link
+            .queues
             .iter()
-            .filter(|link| !link.consumers.is_empty())
-            .map(|link| {
-                let consumers = link.consumers.iter().map(|consuming| tracking::Consumer {
+            .filter(|queues| !queues.consumers.is_empty())
+            .map(|queues| {
+                let consumers = queues.consumers.iter().map(|consuming| tracking::Consumer {
                     tag: "mqtt".to_owned(),
                     queue: consuming.queue.name.to_string(),
                     no_ack: false,
                     exclusive: false,
                     prefetch,
                     arguments: Table::new(),
-                    key: Some(link.session.key_of(consuming.consumer)),
+                    key: Some(queues.session.key_of(consuming.consumer)),
                 });
                 tracking::Channel {
                     number: 1,
                     prefetch,
                     confirms: true,
-                    unacked: self.outbound.len() + link.pending.len(),
+                    unacked: self.outbound.len() + queues.pending.len(),
                     unconfirmed: self.inbound.len(),
                     consumers: consumers.collect(),
                     ..tracking::Channel::default()

@@ -10,10 +10,10 @@ use tokio::sync::Notify;
 
 use crate::message::Arrived;
 
-/// What a message takes in memory beside its bytes.
+/// The memory overhead of a message.
 const MESSAGE_BYTES: usize = 256;
 
-/// What an inbox holds while all inboxes together hold too much.
+/// The limit of one inbox while all inboxes together are over their limit.
 const SHORT_ROOM_BYTES: usize = 64 << 10;
 
 /// One message for all its subscribers.

@@ -11,7 +11,7 @@ use model::batch::txn::Producer;
 use tokio::sync::oneshot;
 use tokio::time::{sleep, timeout};
 
-use super::state::{Command, Life, Reply};
+use super::state::{Command, Registration, Reply};
 use super::table::{Effect, Limits, Table};
 use super::will::Wills;
 use crate::remote::Question;
@@ -121,7 +121,7 @@ impl Machine for Coordinator {
         for _ in 0..SWEEP_STEPS_MAX {
             if !self
                 .table
-                .drop_owners(|life| life.serves(&image), step.now_ms())
+                .drop_owners(|registration| registration.serves(&image), step.now_ms())
             {
                 break;
             }
@@ -164,10 +164,13 @@ impl Coordinator {
                         Some(Command::WillSent { connection })
                     });
                 }
-                Effect::Evict { life, connections } => {
+                Effect::Evict {
+                    registration,
+                    connections,
+                } => {
                     step.after_commit(
                         Arc::default(),
-                        evict(self.settings.clone(), life, connections),
+                        evict(self.settings.clone(), registration, connections),
                     );
                 }
             }
@@ -176,14 +179,18 @@ impl Coordinator {
 }
 
 /// Tells a broker that its connections have lost their sessions. Ends when it has heard so, or has restarted.
-async fn evict(settings: Settings, life: Life, connections: Vec<u64>) -> Option<Command> {
+async fn evict(
+    settings: Settings,
+    registration: Registration,
+    connections: Vec<u64>,
+) -> Option<Command> {
     let question = Question::Evict { connections };
     loop {
-        let is_fenced = life.find(&settings.metadata.image())?.fenced;
+        let is_fenced = registration.find(&settings.metadata.image())?.fenced;
         if !is_fenced
             && settings
                 .mesh
-                .ask::<_, bool>(life.broker, &question)
+                .ask::<_, bool>(registration.broker, &question)
                 .await
                 .is_ok()
         {

@@ -1,4 +1,4 @@
-//! What a coordinator stores of a session, and what connections ask of it. All of it is JSON, on disk and between brokers.
+//! A session's stored state, and the commands and replies of its coordinator. All are JSON, on disk and between brokers.
 
 use std::sync::Arc;
 
@@ -23,7 +23,7 @@ pub(crate) fn split(key: &str) -> (&str, &str) {
 
 /// One registration of a broker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(crate) struct Life {
+pub(crate) struct Registration {
     pub(super) broker: BrokerId,
     /// The brokers of a restored cluster have the old ids, and may have lower epochs.
     pub(super) incarnation: Uuid,
@@ -32,7 +32,8 @@ pub(crate) struct Life {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Owner {
-    pub(super) life: Life,
+    #[serde(rename = "life")]
+    pub(super) registration: Registration,
     /// A random number.
     pub(crate) connection: u64,
 }
@@ -56,7 +57,7 @@ pub(crate) struct Will {
 
 /// The unfinished exchanges of QoS 2.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Flights {
+pub(crate) struct InFlight {
     pub(crate) received: Vec<u16>,
     pub(crate) sent: outbound::Saved,
 }
@@ -76,13 +77,15 @@ pub(crate) enum Command {
     Save {
         connection: u64,
         subscriptions: Option<Vec<Subscription>>,
-        flights: Option<Flights>,
+        #[serde(rename = "flights")]
+        in_flight: Option<InFlight>,
     },
     Disconnect {
         connection: u64,
         expiry_s: u32,
         sends_will: bool,
-        flights: Option<Flights>,
+        #[serde(rename = "flights")]
+        in_flight: Option<InFlight>,
     },
     /// The CONNECT has failed. A session that it has resumed is as it was before.
     Withdraw {
@@ -106,22 +109,23 @@ pub(crate) enum Reply {
     Full,
 }
 
-/// What a connection finds of its session.
+/// The state of a session before a CONNECT.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Previous {
     Resumed {
         subscriptions: Vec<Subscription>,
-        flights: Flights,
+        #[serde(rename = "flights")]
+        in_flight: InFlight,
     },
     /// The session is present, and began as [`Self::Unknown`]. Nothing was saved since, so it may still adopt an existing queue.
-    Unsaved(Flights),
+    Unsaved(InFlight),
     /// The session has expired, or the client has asked for a clean start.
     Ended,
     /// The coordinator has no record. A queue may have come from RabbitMQ or from a backup.
     Unknown,
 }
 
-impl Life {
+impl Registration {
     pub(super) fn of(broker: &Broker) -> Self {
         Self {
             broker: broker.id,
@@ -143,7 +147,7 @@ impl Life {
     }
 }
 
-impl Flights {
+impl InFlight {
     pub(crate) fn is_empty(&self) -> bool {
         self.received.is_empty() && self.sent.is_empty()
     }

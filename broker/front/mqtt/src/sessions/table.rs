@@ -11,15 +11,15 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::state::{Command, Flights, Life, Owner, Previous, Reply, Will};
+use super::state::{Command, InFlight, Owner, Previous, Registration, Reply, Will};
 use crate::config::FOR_EVER;
 use crate::subscriptions::Subscription;
-use records::{FLIGHTS, SUBSCRIPTIONS, WILL, decode, due_key, encode};
+use records::{IN_FLIGHT, SUBSCRIPTIONS, WILL, decode, due_key, encode};
 
 /// How long an expired session is remembered. Its queue expires by itself, and must not be taken for a session until then.
 const EXPIRED_MS: i64 = 60_000;
 
-/// What a session takes in memory beside its key and its encoded parts.
+/// The memory of a session, apart from its key and its encoded parts.
 const SESSION_BYTES: usize = 400;
 
 #[derive(Clone, Copy, Debug)]
@@ -40,7 +40,10 @@ pub(super) enum Effect {
         will: Will,
     },
     /// These connections have lost their sessions, and may not know it.
-    Evict { life: Life, connections: Vec<u64> },
+    Evict {
+        registration: Registration,
+        connections: Vec<u64>,
+    },
 }
 
 #[derive(Debug)]
@@ -48,7 +51,7 @@ pub(super) struct Table {
     limits: Limits,
     sessions: BTreeMap<Arc<str>, Session>,
     due_wills: BTreeMap<(Arc<str>, u64), Part>,
-    by_life: BTreeMap<Life, BTreeSet<Arc<str>>>,
+    by_registration: BTreeMap<Registration, BTreeSet<Arc<str>>>,
     deadlines: BTreeSet<(i64, Arc<str>)>,
     lasting: usize,
     /// No session expires in a restored cluster that is held.
@@ -64,7 +67,7 @@ type Part = Box<[u8]>;
 struct Session {
     head: Head,
     subscriptions: Part,
-    flights: Part,
+    in_flight: Part,
     will: Part,
     /// The delayed will that the last CONNECT has cancelled, and its time. It counts again if that CONNECT fails.
     cancelled_will: Option<Box<(Part, i64)>>,
@@ -75,7 +78,7 @@ struct Head {
     owner: Option<Owner>,
     /// The number of the last owner.
     connection: u64,
-    /// What the owner found, for a repeated CONNECT. `None`: there was no record.
+    /// Whether the owner resumed the session, kept for a repeated CONNECT. `None`: there was no record.
     is_resumed: Option<bool>,
     /// The session began without a record, and has saved no subscriptions yet.
     is_unsaved: bool,
@@ -99,17 +102,21 @@ impl Session {
     }
 
     fn bytes(&self, key: &str) -> usize {
-        SESSION_BYTES + key.len() + self.subscriptions.len() + self.flights.len() + self.will.len()
+        SESSION_BYTES
+            + key.len()
+            + self.subscriptions.len()
+            + self.in_flight.len()
+            + self.will.len()
     }
 
     fn previous(&self) -> Previous {
         match self.head.is_resumed {
             Some(true) if self.head.is_unsaved => {
-                Previous::Unsaved(decode(&self.flights).unwrap_or_default())
+                Previous::Unsaved(decode(&self.in_flight).unwrap_or_default())
             }
             Some(true) => Previous::Resumed {
                 subscriptions: decode(&self.subscriptions).unwrap_or_default(),
-                flights: decode(&self.flights).unwrap_or_default(),
+                in_flight: decode(&self.in_flight).unwrap_or_default(),
             },
             Some(false) => Previous::Ended,
             None => Previous::Unknown,
@@ -123,7 +130,7 @@ impl Table {
             limits,
             sessions: BTreeMap::new(),
             due_wills: BTreeMap::new(),
-            by_life: BTreeMap::new(),
+            by_registration: BTreeMap::new(),
             deadlines: BTreeSet::new(),
             lasting: 0,
             is_held: false,
@@ -186,17 +193,17 @@ impl Table {
             Command::Save {
                 connection,
                 subscriptions,
-                flights,
+                in_flight,
             } => self.with_owned(key, connection, |table, session| {
-                table.save(key, session, subscriptions, flights)
+                table.save(key, session, subscriptions, in_flight)
             }),
             Command::Disconnect {
                 connection,
                 expiry_s,
                 sends_will,
-                flights,
+                in_flight,
             } => self.with_owned(key, connection, |table, session| {
-                table.save(key, session, None, flights);
+                table.save(key, session, None, in_flight);
                 if !sends_will {
                     table.set(WILL, key, &mut session.will, Part::default());
                 }
@@ -226,7 +233,7 @@ impl Table {
         key: &str,
         session: &mut Session,
         subscriptions: Option<Vec<Subscription>>,
-        flights: Option<Flights>,
+        in_flight: Option<InFlight>,
     ) -> Reply {
         if let Some(subscriptions) = subscriptions {
             let part = if subscriptions.is_empty() {
@@ -244,18 +251,18 @@ impl Table {
                 self.write_head(key, session);
             }
         }
-        if let Some(flights) = flights {
-            let part = if flights.is_empty() {
+        if let Some(in_flight) = in_flight {
+            let part = if in_flight.is_empty() {
                 Part::default()
             } else {
-                encode(&flights)
+                encode(&in_flight)
             };
-            if part.len() > session.flights.len()
+            if part.len() > session.in_flight.len()
                 && self.bytes + part.len() > 2 * self.limits.bytes_max
             {
                 return Reply::Full;
             }
-            self.set(FLIGHTS, key, &mut session.flights, part);
+            self.set(IN_FLIGHT, key, &mut session.in_flight, part);
         }
         Reply::Done
     }
@@ -311,11 +318,11 @@ impl Table {
         self.bytes -= session.bytes(&key);
         self.lasting -= usize::from(session.head.expiry_s > 0);
         if let Some(owner) = session.head.owner
-            && let Some(keys) = self.by_life.get_mut(&owner.life)
+            && let Some(keys) = self.by_registration.get_mut(&owner.registration)
             && keys.remove(&key)
             && keys.is_empty()
         {
-            self.by_life.remove(&owner.life);
+            self.by_registration.remove(&owner.registration);
         }
         if let Some(at_ms) = session.deadline_ms() {
             self.deadlines.remove(&(at_ms, key));
@@ -327,8 +334,8 @@ impl Table {
         self.bytes += session.bytes(&key);
         self.lasting += usize::from(session.head.expiry_s > 0);
         if let Some(owner) = session.head.owner {
-            self.by_life
-                .entry(owner.life)
+            self.by_registration
+                .entry(owner.registration)
                 .or_default()
                 .insert(key.clone());
         }

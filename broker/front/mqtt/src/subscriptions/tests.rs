@@ -26,12 +26,12 @@ fn arrived(topic: &str) -> Arrived {
 
 fn delivered(all: &[Subscription], arrived: &Arrived) -> [Option<(u8, Vec<u32>)>; 2] {
     let subscriptions = Subscriptions::new("c", false, all.to_vec());
-    let terms = |source| {
+    let options = |source| {
         subscriptions
-            .terms(arrived, source)
-            .map(|terms| (terms.qos.number(), terms.ids))
+            .options(arrived, source)
+            .map(|options| (options.qos.number(), options.ids))
     };
-    [Source::FanOut, Source::SessionQueue].map(terms)
+    [Source::FanOut, Source::SessionQueue].map(options)
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::records::{FLIGHTS, SUBSCRIPTIONS, WILL};
+use super::records::{IN_FLIGHT, SUBSCRIPTIONS, WILL};
 use super::{Effect, Head, Part, Session, Table};
 use crate::sessions::state::{Owner, Previous, Reply};
 
@@ -49,7 +49,7 @@ impl Table {
         if let Some(former) = session.head.owner {
             self.disconnect(key, &mut session, now_ms);
             self.effects.push(Effect::Evict {
-                life: former.life,
+                registration: former.registration,
                 connections: vec![former.connection],
             });
         }
@@ -66,7 +66,7 @@ impl Table {
                 &mut session.subscriptions,
                 Part::default(),
             );
-            self.set(FLIGHTS, key, &mut session.flights, Part::default());
+            self.set(IN_FLIGHT, key, &mut session.in_flight, Part::default());
         } else {
             head.is_resumed = head.is_resumed.map(|_| true);
             head.is_unsaved = head.is_resumed.is_none() || session.head.is_unsaved;

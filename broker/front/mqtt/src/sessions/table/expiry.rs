@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::{Effect, Session, Table};
-use crate::sessions::state::{Life, split};
+use crate::sessions::state::{Registration, split};
 
 /// Sessions that one step ends, so that its records stay within a batch.
 const STEP_SESSIONS_MAX: usize = 256;
@@ -44,14 +44,23 @@ impl Table {
     /// Disconnects the owners on brokers that do not serve, as many as fit a step. True if there may be more.
     pub(in crate::sessions) fn drop_owners(
         &mut self,
-        serves: impl Fn(Life) -> bool,
+        serves: impl Fn(Registration) -> bool,
         now_ms: i64,
     ) -> bool {
-        let Some(life) = self.by_life.keys().copied().find(|life| !serves(*life)) else {
+        let Some(registration) = self
+            .by_registration
+            .keys()
+            .copied()
+            .find(|registration| !serves(*registration))
+        else {
             return false;
         };
         let (mut budget, mut connections) = (Budget::default(), Vec::new());
-        while let Some(key) = self.by_life.get(&life).and_then(BTreeSet::first).cloned()
+        while let Some(key) = self
+            .by_registration
+            .get(&registration)
+            .and_then(BTreeSet::first)
+            .cloned()
             && let Some(mut session) = self.take(&key)
         {
             let has_room = budget.spend(&session);
@@ -62,7 +71,10 @@ impl Table {
                 break;
             }
         }
-        self.effects.push(Effect::Evict { life, connections });
+        self.effects.push(Effect::Evict {
+            registration,
+            connections,
+        });
         true
     }
 
@@ -89,7 +101,7 @@ impl Table {
     }
 }
 
-/// What one step has written.
+/// Counts the writes of one step.
 #[derive(Default)]
 struct Budget {
     sessions: usize,

@@ -10,7 +10,7 @@ use super::{Effect, Part, Session, Table};
 
 const HEAD: char = 'h';
 pub(super) const SUBSCRIPTIONS: char = 's';
-pub(super) const FLIGHTS: char = 'f';
+pub(super) const IN_FLIGHT: char = 'f';
 pub(super) const WILL: char = 'w';
 /// Followed by the connection's number in 16 hexadecimal digits.
 const DUE_WILL: char = 'd';
@@ -36,7 +36,7 @@ impl Table {
                 (HEAD, None) => drop(self.sessions.remove(key)),
                 (HEAD, Some(head)) => session.head = decode(head)?,
                 (SUBSCRIPTIONS, _) => session.subscriptions = part,
-                (FLIGHTS, _) => session.flights = part,
+                (IN_FLIGHT, _) => session.in_flight = part,
                 (WILL, _) => session.will = part,
                 _ => return None,
             }
@@ -47,7 +47,7 @@ impl Table {
     pub(super) fn erase(&mut self, key: &str, mut session: Session) {
         for (kind, part) in [
             (SUBSCRIPTIONS, &mut session.subscriptions),
-            (FLIGHTS, &mut session.flights),
+            (IN_FLIGHT, &mut session.in_flight),
             (WILL, &mut session.will),
         ] {
             self.set(kind, key, part, Part::default());

@@ -19,12 +19,15 @@ const LIMITS: Limits = Limits {
 };
 
 fn owner(connection: u64) -> Owner {
-    let life = Life {
+    let registration = Registration {
         broker: BrokerId(i32::try_from(connection % 2).unwrap()),
         incarnation: uuid::Uuid::nil(),
         epoch: 1,
     };
-    Owner { life, connection }
+    Owner {
+        registration,
+        connection,
+    }
 }
 
 fn connect(connection: u64, expiry_s: u32, will_delay_s: Option<u32>) -> Command {
@@ -64,7 +67,7 @@ fn subscribe(connection: u64) -> Command {
     Command::Save {
         connection,
         subscriptions: Some(vec![Subscription::default()]),
-        flights: None,
+        in_flight: None,
     }
 }
 
@@ -73,14 +76,14 @@ fn disconnect(connection: u64, expiry_s: u32, sends_will: bool) -> Command {
         connection,
         expiry_s,
         sends_will,
-        flights: None,
+        in_flight: None,
     }
 }
 
 fn resumed() -> Reply {
     Reply::Connected(Previous::Resumed {
         subscriptions: vec![Subscription::default()],
-        flights: Flights::default(),
+        in_flight: InFlight::default(),
     })
 }
 
@@ -218,7 +221,7 @@ fn every_will_of_a_dead_broker_is_sent_and_no_other() {
     }
     while scene
         .table
-        .drop_owners(|life| life.broker == BrokerId(0), 0)
+        .drop_owners(|registration| registration.broker == BrokerId(0), 0)
     {}
     scene.wait(0);
     scene.wills.sort_unstable();
@@ -237,7 +240,7 @@ fn a_failed_connect_leaves_the_session_as_it_was() {
     );
     assert_eq!(
         scene.run(with(connect(3, 10, None), false, true)),
-        Reply::Connected(Previous::Unsaved(Flights::default()))
+        Reply::Connected(Previous::Unsaved(InFlight::default()))
     );
     scene.run(subscribe(3));
     scene.run(disconnect(3, 10, true));

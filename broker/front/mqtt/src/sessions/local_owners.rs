@@ -8,7 +8,7 @@ use tokio::sync::{Notify, oneshot};
 use uuid::Uuid;
 
 #[derive(Clone, Default)]
-pub(super) struct Residents(Arc<Mutex<HashMap<u64, Entry>>>);
+pub(super) struct LocalOwners(Arc<Mutex<HashMap<u64, Entry>>>);
 
 struct Entry {
     evicted: Arc<Notify>,
@@ -17,14 +17,14 @@ struct Entry {
 }
 
 /// A connection's entry. The connection drops it after it has told its coordinator of its end.
-pub(crate) struct Resident {
-    all: Residents,
+pub(crate) struct LocalOwner {
+    all: LocalOwners,
     number: u64,
     evicted: Arc<Notify>,
 }
 
-impl Residents {
-    pub(super) fn enter(&self) -> Resident {
+impl LocalOwners {
+    pub(super) fn enter(&self) -> LocalOwner {
         let (number, evicted) = (Uuid::new_v4().as_u64_pair().1, Arc::<Notify>::default());
         self.0.lock().insert(
             number,
@@ -33,7 +33,7 @@ impl Residents {
                 successors: Vec::new(),
             },
         );
-        Resident {
+        LocalOwner {
             all: self.clone(),
             number,
             evicted,
@@ -61,7 +61,7 @@ impl Residents {
     }
 }
 
-impl Resident {
+impl LocalOwner {
     pub(super) fn number(&self) -> u64 {
         self.number
     }
@@ -77,7 +77,7 @@ impl Resident {
     }
 }
 
-impl Drop for Resident {
+impl Drop for LocalOwner {
     fn drop(&mut self) {
         self.all.0.lock().remove(&self.number);
     }
