@@ -8,7 +8,7 @@ mod delivering;
 mod leaving;
 mod sending;
 mod subscribing;
-mod watched;
+mod tracked;
 
 use std::collections::{BTreeMap, HashMap, HashSet, VecDeque};
 use std::io;
@@ -18,7 +18,7 @@ use broker_queue::{ChannelId, Consumer, Event, Events, Session};
 use broker_vhost::listening::Accepted;
 use broker_vhost::memory_charge::MemoryCharge;
 use broker_vhost::publisher::Publisher;
-use broker_vhost::revocation::Revocation;
+use broker_vhost::revocation::{self, Revocation};
 use broker_vhost::topology::Client;
 use broker_vhost::tracking::{Control, Tracked};
 use broker_vhost::{Front, consumer};
@@ -29,8 +29,8 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 use crate::error::Error;
+use crate::framed::{Framed, until};
 use crate::handshake::{self, Connected};
-use crate::link::{Link, until};
 use crate::replies::{Replies, Reply};
 use crate::subscription::Tag;
 use crate::transaction::{self, Transactions};
@@ -44,9 +44,7 @@ const PROBED_INPUT_BYTES_MAX: usize = 1 << 20;
 
 /// Runs one connection to its end. What happens once is boxed, because an idle task is as large as its largest future.
 pub(crate) async fn run(accepted: Accepted, front: Arc<Front>, config: Arc<Config>) {
-    // Followed from before the login, so that no change is missed.
-    let mut changes = front.security.changes();
-    changes.mark_unchanged();
+    let changes = revocation::watch_changes(&front);
     let opening = async {
         Some(Connection::new(
             handshake::open(accepted, &front, &config).await?,
@@ -66,10 +64,10 @@ pub(crate) async fn run(accepted: Accepted, front: Arc<Front>, config: Arc<Confi
 }
 
 struct Connection {
-    link: Link,
+    framed: Framed,
     decoder: Decoder,
     client: Client,
-    access: Revocation,
+    revocation: Revocation,
     tracked: Tracked,
     session_id: String,
     session: Session,
@@ -104,7 +102,7 @@ enum End {
 
 /// Why the input was left before its end.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Held {
+enum Pause {
     /// Too much output or too many replies wait.
     Backlog,
     /// Too many publishes are under way.
@@ -140,19 +138,15 @@ impl Connection {
     fn new(connected: Connected, changes: watch::Receiver<()>) -> Box<Self> {
         let client = connected.client;
         let front = &client.front;
-        let (mut session, mut events) = front.queues.open();
+        let (mut session, mut events) = front.open_session();
         events.pace_drains(session.caller());
-        session.mark_as_live();
-        if let Some(wait_max) = front.config.publish_wait_max {
-            session.wait_at_most(wait_max);
-        }
         if front.config.nacks_count {
             session.count_requeues_by_default();
         }
         Box::new(Self {
-            link: connected.link,
+            framed: connected.framed,
             decoder: connected.decoder,
-            access: Revocation::new(&client, changes),
+            revocation: Revocation::new(&client, changes),
             tracked: connected.tracked,
             session_id: connected.session_id,
             channel: session.open_channel(),
@@ -175,35 +169,35 @@ impl Connection {
 
     /// Does all that can be done now, and waits for the next thing to happen.
     async fn step(&mut self) -> Result<(), End> {
-        if self.access.is_watched() {
-            let checking = self.access.check(&self.client);
-            self.link
+        if self.revocation.is_watched() {
+            let checking = self.revocation.check(&self.client);
+            self.framed
                 .beside(&self.client.front, checking)
                 .await?
                 .map_err(Error::from)?;
         }
-        let held = self.input().await?;
+        let pause = self.input().await?;
         self.flush()?;
         self.deliver_pending()?;
-        self.link.beat_if_due();
-        self.link.write()?;
-        self.link.socket.trim_input();
+        self.framed.beat_if_due();
+        self.framed.write()?;
+        self.framed.socket.trim_input();
         // Blocked publishers must not use up the room that consumers need to end the shortage.
-        let unfinished = match held {
-            Some(Held::Alarm) => 0,
-            _ => self.decoder.held_bytes() + self.link.socket.input.len(),
+        let unfinished = match pause {
+            Some(Pause::Alarm) => 0,
+            _ => self.decoder.held_bytes() + self.framed.socket.input.len(),
         };
-        self.link.pace.count(&self.client.front, unfinished)?;
-        let resumes_input = held == Some(Held::Backlog) && !self.has_backlog();
-        if resumes_input || (!self.pending.is_empty() && self.link.has_room()) {
+        self.framed.pace.count(&self.client.front, unfinished)?;
+        let resumes_input = pause == Some(Pause::Backlog) && !self.has_backlog();
+        if resumes_input || (!self.pending.is_empty() && self.framed.has_room()) {
             tokio::task::yield_now().await;
             return Ok(());
         }
         let has_capacity = self.session.capacity().now_or_never().is_some();
         let listens =
-            held.is_none() && has_capacity && !self.has_backlog() && self.link.pace.has_room();
+            pause.is_none() && has_capacity && !self.has_backlog() && self.framed.pace.has_room();
         let awaits_capacity =
-            !has_capacity || matches!(held, Some(Held::SessionFull | Held::Alarm));
+            !has_capacity || matches!(pause, Some(Pause::SessionFull | Pause::Alarm));
         match self.wait(listens, awaits_capacity).await {
             Woken::Readable(ready) => {
                 ready?;
@@ -224,44 +218,46 @@ impl Connection {
 
     async fn wait(&mut self, listens: bool, awaits_capacity: bool) -> Woken {
         let silent = self.silent_at(listens);
-        let link = &mut self.link;
-        let has_output = link.has_output();
+        let framed = &mut self.framed;
+        let has_output = framed.has_output();
         // Asking for events states that all earlier deliveries are written.
         let delivers = !has_output && self.pending.is_empty();
-        let slow = link.pace.deadline(&self.client.front, has_output, listens);
-        let deadline = [slow, silent, link.beat_at(), self.access.deadline()]
+        let slow = framed
+            .pace
+            .deadline(&self.client.front, has_output, listens);
+        let deadline = [slow, silent, framed.beat_at(), self.revocation.deadline()]
             .into_iter()
             .flatten()
             .min();
-        let awaits_room = !link.pace.has_room();
+        let awaits_room = !framed.pace.has_room();
         tokio::select! {
-            ready = link.socket.readable(), if listens => Woken::Readable(ready),
-            ready = link.socket.writable(), if has_output => Woken::Writable(ready),
+            ready = framed.socket.readable(), if listens => Woken::Readable(ready),
+            ready = framed.socket.writable(), if has_output => Woken::Writable(ready),
             events = self.events.recv(), if delivers => Woken::Queues(events),
             Some(control) = self.tracked.controls.recv() => Woken::Control(control),
-            () = self.access.changed() => Woken::Access,
+            () = self.revocation.changed() => Woken::Access,
             () = self.session.capacity(), if awaits_capacity => Woken::Capacity,
-            () = link.pace.admit(), if awaits_room => Woken::Capacity,
+            () = framed.pace.admit(), if awaits_room => Woken::Capacity,
             () = until(deadline) => Woken::Deadline,
-            () = link.stop.cancelled() => Woken::Stop,
+            () = framed.stop.cancelled() => Woken::Stop,
         }
     }
 
     fn read(&mut self) -> io::Result<bool> {
         self.needs_lease = true;
-        self.link.read(self.session.is_short())
+        self.framed.read(self.session.is_short())
     }
 
     /// A frozen client also takes no output, so a full output must not hide its silence.
     fn silent_at(&self, listens: bool) -> Option<Instant> {
-        let link = &self.link;
-        let probes = !link.has_room() && link.socket.input.len() < PROBED_INPUT_BYTES_MAX;
-        link.silent_at().filter(|_| listens || probes)
+        let framed = &self.framed;
+        let probes = !framed.has_room() && framed.socket.input.len() < PROBED_INPUT_BYTES_MAX;
+        framed.silent_at().filter(|_| listens || probes)
     }
 
     /// Gives up a client that is too slow or silent. Its heart-beats may wait in the socket, if that was not read for a while.
     fn check_client(&mut self, listens: bool) -> io::Result<()> {
-        if let Some(error) = self.link.pace.too_slow(&self.client.front) {
+        if let Some(error) = self.framed.pace.too_slow(&self.client.front) {
             return Err(error);
         }
         if self
@@ -283,22 +279,22 @@ impl Connection {
         let total_max = config.contents_bytes_max.max(config.waiting_bytes_max);
         let has_too_many =
             || waiting.own() >= config.waiting_bytes_max || waiting.total() >= total_max;
-        !self.link.has_room() || (!self.replies.is_empty() && has_too_many())
+        !self.framed.has_room() || (!self.replies.is_empty() && has_too_many())
     }
 
     /// Carries out the frames in the input, until it is used up or too much waits.
-    async fn input(&mut self) -> Result<Option<Held>, End> {
-        while !self.link.socket.input.is_empty() {
+    async fn input(&mut self) -> Result<Option<Pause>, End> {
+        while !self.framed.socket.input.is_empty() {
             if self.has_backlog() {
-                return Ok(Some(Held::Backlog));
+                return Ok(Some(Pause::Backlog));
             }
             if self.session.is_full() {
-                return Ok(Some(Held::SessionFull));
+                return Ok(Some(Pause::SessionFull));
             }
-            let input = &mut self.link.socket.input;
+            let input = &mut self.framed.socket.input;
             if self.session.is_short() && self.decoder.is_before_send(input) {
                 self.session.block_if_short();
-                return Ok(Some(Held::Alarm));
+                return Ok(Some(Pause::Alarm));
             }
             let Some(frame) = self.decoder.decode(input).map_err(Error::from)? else {
                 break;
@@ -350,12 +346,12 @@ impl Connection {
         while let Some(reply) = self.replies.pop() {
             match reply {
                 Reply::Receipt(None) => {}
-                Reply::Receipt(Some(receipt)) => self.link.send_receipt(&receipt),
+                Reply::Receipt(Some(receipt)) => self.framed.send_receipt(&receipt),
                 Reply::Error(error) if error.is_fatal => {
                     self.replies.clear();
                     return Err(*error);
                 }
-                Reply::Error(error) => self.link.send_error(&error, None),
+                Reply::Error(error) => self.framed.send_error(&error, None),
                 Reply::Settle(receipts, outcome) => {
                     let metrics = &self.client.front.metrics;
                     consumer::settle(&mut self.session, receipts.into_iter(), outcome, metrics);

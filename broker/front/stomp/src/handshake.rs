@@ -4,7 +4,7 @@ use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use broker_auth::{Login, Origin, Proof};
+use broker_auth::{Login, Origin};
 use broker_net::socket::Service;
 use broker_net::{Certificate, PendingLogin};
 use broker_runtime::clock::wall_ms;
@@ -15,10 +15,11 @@ use broker_vhost::topology::Client;
 use broker_vhost::tracking::{self, Tracked, Which};
 use machine::value::Value;
 use stomp_wire::{Command, Decoder, Frame, HeartBeats, Limits, Version};
+use tokio::time::Instant;
 use uuid::Uuid;
 
 use crate::error::Error;
-use crate::link::Link;
+use crate::framed::Framed;
 use crate::subscription::generated_name;
 use crate::{Config, header};
 
@@ -33,9 +34,9 @@ const SERVICE: Service = Service {
     takes_text: true,
 };
 
-/// A client that has logged in. CONNECTED is in the output of its link.
+/// A client that has logged in. CONNECTED is in its output.
 pub(crate) struct Connected {
-    pub(crate) link: Link,
+    pub(crate) framed: Framed,
     pub(crate) decoder: Decoder,
     pub(crate) client: Client,
     pub(crate) tracked: Tracked,
@@ -49,7 +50,7 @@ struct Handshake<'a> {
     local: SocketAddr,
     certificate: Option<Certificate>,
     pending: Option<&'a PendingLogin>,
-    link: Link,
+    framed: Framed,
 }
 
 /// `None` if the client was refused, was too slow, or left.
@@ -74,21 +75,14 @@ pub(crate) async fn open(
             local: opened.local,
             certificate: opened.certificate,
             pending: pending.as_ref(),
-            link: Link::new(front, opened.socket, config.prefers_text, stop.clone()),
+            framed: Framed::new(front, opened.socket, config.prefers_text, stop.clone()),
         };
         handshake.run().await
     };
-    let shaking = async {
-        match &pending {
-            Some(pending) => pending.unless_evicted(shaking).await.unwrap_or(Ok(None)),
-            None => shaking.await,
-        }
-    };
     let timeout = front.config.handshake_timeout;
-    match stop
-        .run_until_cancelled(tokio::time::timeout(timeout, Box::pin(shaking)))
-        .await?
-    {
+    let deadline = Instant::now() + timeout;
+    let guarded = listening::guard_handshake(pending.as_ref(), deadline, Box::pin(shaking));
+    match stop.run_until_cancelled(guarded).await? {
         Ok(Ok(connected)) => return connected,
         Ok(Err(error)) => tracing::debug!(%peer, %error, "STOMP connection lost in its handshake"),
         Err(_elapsed) => tracing::info!(%peer, ?timeout, "STOMP handshake took too long"),
@@ -112,20 +106,20 @@ impl Handshake<'_> {
             Ok(frame) => self.connect(frame).await,
             Err(error) => Err(error),
         };
-        let mut link = self.link;
+        let mut framed = self.framed;
         let (client, tracked) = match admitted {
             Ok(admitted) => admitted,
             Err(error) => {
                 tracing::info!(peer = %self.origin.address, detail = ?error.detail, "STOMP handshake failed");
-                link.send_error(&error, None);
-                link.finish().await;
+                framed.send_error(&error, None);
+                framed.finish().await;
                 return Ok(None);
             }
         };
         let session_id = generated_name("session", Uuid::new_v4().as_bytes());
-        let (version, heart_beats) = (link.version, link.heart_beats);
+        let (version, heart_beats) = (framed.version, framed.heart_beats);
         decoder.version = Some(version);
-        link.send("CONNECTED", b"", |frame| {
+        framed.send("CONNECTED", b"", |frame| {
             frame.header(
                 "server",
                 format!("{}/{}", settings.product, settings.version),
@@ -135,7 +129,7 @@ impl Handshake<'_> {
             frame.header("version", version.as_str());
         });
         Ok(Some(Connected {
-            link,
+            framed,
             decoder,
             client,
             tracked,
@@ -144,17 +138,17 @@ impl Handshake<'_> {
     }
 
     async fn first_frame(&mut self, decoder: &mut Decoder) -> io::Result<Result<Frame, Error>> {
-        let link = &mut self.link;
+        let framed = &mut self.framed;
         self.pending.inspect(|pending| pending.progress());
         loop {
-            link.socket.readable().await?;
-            link.read(true)?;
-            let decoded = decoder.decode(&mut link.socket.input);
+            framed.socket.readable().await?;
+            framed.read(true)?;
+            let decoded = decoder.decode(&mut framed.socket.input);
             let ahead = match decoded {
-                Ok(Some(_)) => link.socket.input.len(),
+                Ok(Some(_)) => framed.socket.input.len(),
                 _ => 0,
             };
-            if link.received_bytes > (LOGIN_BYTES_MAX + ahead) as u64 {
+            if framed.received_bytes > (LOGIN_BYTES_MAX + ahead) as u64 {
                 let detail =
                     format!("A client may send at most {LOGIN_BYTES_MAX} bytes before its login");
                 return Ok(Err(bad_connect(detail)));
@@ -172,23 +166,23 @@ impl Handshake<'_> {
                 "You must log in using CONNECT first",
             ));
         }
-        self.link.version =
+        self.framed.version =
             Version::negotiate(frame.header("accept-version")).ok_or_else(|| {
                 Error::new(
                     "Version mismatch",
                     format!("Supported versions are {}\n", Version::SUPPORTED),
                 )
             })?;
-        if self.link.version == Version::V10 {
+        if self.framed.version == Version::V10 {
             frame.trim_values();
         }
-        self.link.heart_beats = HeartBeats::parse(frame.header("heart-beat").unwrap_or(b"0,0"))
+        self.framed.heart_beats = HeartBeats::parse(frame.header("heart-beat").unwrap_or(b"0,0"))
             .ok_or_else(|| {
-                header::invalid(
-                    "heart-beat",
-                    "two numbers of milliseconds, such as 10000,10000",
-                )
-            })?;
+            header::invalid(
+                "heart-beat",
+                "two numbers of milliseconds, such as 10000,10000",
+            )
+        })?;
         let login = self.log_in(&frame).await?;
         self.pending.inspect(|pending| pending.finish());
         let front = self.front;
@@ -253,41 +247,23 @@ impl Handshake<'_> {
 
     /// The connection is listed with one channel, as in RabbitMQ.
     fn track(&self, client: &Client) -> Tracked {
-        let (peer, local, link) = (self.origin.address, self.local, &self.link);
-        let web = if link.socket.is_websocket() {
+        let framed = &self.framed;
+        let web = if framed.socket.is_websocket() {
             "Web "
         } else {
             ""
         };
-        let mechanism = match client.access.login().proof {
-            Proof::Certificate => "EXTERNAL",
-            _ => "PLAIN",
-        };
-        let heartbeat_s = link.heart_beats.interval().unwrap_or_default().as_secs();
+        let protocol = format!("{web}STOMP {}", framed.version.as_str().replace('.', "-"));
+        let heartbeat_s = framed.heart_beats.interval().unwrap_or_default().as_secs();
         let product = (
             "product".to_owned(),
             Value::String("STOMP client".to_owned()),
         );
         let tracked = self.front.tracking.enter(tracking::Connection {
-            broker: self.front.metadata.this_broker(),
-            number: 0,
-            name: format!("{peer} -> {local}"),
-            peer,
-            local,
-            vhost: client.vhost.to_string(),
-            user: client.user.clone(),
-            protocol: Some(format!(
-                "{web}STOMP {}",
-                link.version.as_str().replace('.', "-")
-            )),
-            mechanism: mechanism.to_owned(),
-            has_tls: self.origin.listener.protocol.has_tls(),
             client_properties: [product].into_iter().collect(),
             channel_max: 1,
-            frame_max: 0,
             heartbeat_s: u16::try_from(heartbeat_s).unwrap_or(u16::MAX),
-            connected_at_ms: wall_ms(),
-            activity: None,
+            ..tracking::Connection::of(client, self.local, protocol, wall_ms())
         });
         tracked.set_channels(1);
         tracked

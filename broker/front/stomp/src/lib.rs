@@ -4,16 +4,16 @@
 //! are in [`broker_vhost`]. A message needs no original, because its headers map to the stored form and back.
 //!
 //! ```text
-//! link -> connection -> message | subscription -> queue::Session => hosts => queue::Events
-//!      <- replies, in the order of their frames <-------------------------------'
+//! framed -> connection -> message | subscription -> queue::Session => hosts => queue::Events
+//!        <- replies, in the order of their frames <-------------------------------'
 //! ```
 #![forbid(unsafe_code)]
 
 mod connection;
 mod error;
+mod framed;
 mod handshake;
 mod header;
-mod link;
 mod message;
 mod replies;
 mod subscription;

@@ -1,4 +1,4 @@
-//! What the headers of SUBSCRIBE and SEND ask of a queue and of its consumer.
+//! The queue and consumer options in the headers of SUBSCRIBE and SEND.
 
 use amqp_wire::method::queue::Declare;
 use amqp_wire::{Table, Value};
@@ -45,7 +45,7 @@ pub(crate) enum Ack {
 
 /// How a subscription consumes.
 #[derive(Debug, Default)]
-pub(crate) struct Terms {
+pub(crate) struct Options {
     pub(crate) ack: Ack,
     /// 0 is no limit.
     pub(crate) prefetch: u16,
@@ -99,9 +99,9 @@ impl Tag {
     }
 }
 
-// === impl Terms ===
+// === impl Options ===
 
-impl Terms {
+impl Options {
     pub(crate) fn of(frame: &Frame) -> Result<Self, Error> {
         let ack = match frame.header("ack") {
             None | Some(b"auto") => Ack::Auto,

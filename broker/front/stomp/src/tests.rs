@@ -1,4 +1,4 @@
-//! What `e2e/suites/stomp` cannot set up: a cluster below the feature level of STOMP.
+//! Tests a cluster below the feature level of STOMP, which `e2e/suites/stomp` cannot set up.
 
 use broker_auth::Listener;
 use broker_config::listener::QueueProtocol;

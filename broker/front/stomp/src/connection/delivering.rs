@@ -62,7 +62,7 @@ impl Connection {
 
     /// Moves the events of queues into the output, up to its bound.
     pub(super) fn deliver_pending(&mut self) -> Result<(), Error> {
-        while self.link.has_room() {
+        while self.framed.has_room() {
             match self.pending.pop_front() {
                 Some(Pending::Delivered(consumer, deliveries)) => {
                     self.deliver(consumer, deliveries)
@@ -88,13 +88,13 @@ impl Connection {
         let Some(subscription) = self.subscriptions.get(&consumer) else {
             return;
         };
-        let (tag, ack) = (&subscription.tag, subscription.terms.ack);
-        let has_ack_header = ack != Ack::Auto && self.link.version == Version::V12;
-        let framed = |delivery: &Delivery| delivery.message.encoded().len() + HEADERS_BYTES;
-        self.link
-            .reserve(deliveries.as_slice().iter().map(framed).sum());
+        let (tag, ack) = (&subscription.tag, subscription.options.ack);
+        let has_ack_header = ack != Ack::Auto && self.framed.version == Version::V12;
+        let frame_bytes = |delivery: &Delivery| delivery.message.encoded().len() + HEADERS_BYTES;
+        self.framed
+            .reserve(deliveries.as_slice().iter().map(frame_bytes).sum());
         let (mut sent, mut scratch) = (Sent::default(), Vec::new());
-        while self.link.has_room()
+        while self.framed.has_room()
             && let Some(delivery) = deliveries.next()
         {
             self.last_delivery += 1;
@@ -103,7 +103,7 @@ impl Connection {
                 .unwrap_or_else(|| Bytes::copy_from_slice(head.properties));
             // They were checked when the message was published.
             let properties = Properties::parse(encoded).unwrap_or_default();
-            self.link.send("MESSAGE", body, |frame| {
+            self.framed.send("MESSAGE", body, |frame| {
                 if let Some(id) = tag.id() {
                     frame.header("subscription", id);
                 }
@@ -158,7 +158,7 @@ impl Connection {
                 tag.describe()
             );
             let error = Error::new("Server cancelled subscription", detail);
-            self.link.send_error(&error, Some(tag.name()));
+            self.framed.send_error(&error, Some(tag.name()));
         }
         if let Some(number) = subscription.receipt {
             self.replies.complete(number, true);
@@ -169,7 +169,7 @@ impl Connection {
     /// ACK or NACK.
     pub(super) fn settle(&mut self, frame: &Frame) -> Result<(), Error> {
         let command = frame.command.name();
-        let name = match self.link.version {
+        let name = match self.framed.version {
             Version::V12 => "id",
             Version::V10 | Version::V11 => "message-id",
         };

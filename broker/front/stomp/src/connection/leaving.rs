@@ -1,4 +1,4 @@
-//! The end of a connection. What it held is given up before the client gets its last frame, so that a client that
+//! The end of a connection. Its queues are given up before the client gets its last frame, so that a client that
 //! comes back at once finds the queues as they will stay.
 
 use std::sync::Arc;
@@ -12,7 +12,7 @@ use tokio::time::timeout;
 
 use super::{Connection, End};
 use crate::error::Error;
-use crate::link::Link;
+use crate::framed::Framed;
 
 /// How long the last frame waits for the confirms of earlier ones.
 const CONFIRMS_TIMEOUT: Duration = Duration::from_secs(5);
@@ -23,8 +23,8 @@ impl Connection {
         // A WebSocket that its client has closed discards the output, which would then count as written.
         let is_lost = matches!(end, End::Lost(_));
         if self.pending.is_empty()
-            && (is_lost || self.link.write().is_ok())
-            && !self.link.has_output()
+            && (is_lost || self.framed.write().is_ok())
+            && !self.framed.has_output()
         {
             self.events.written();
         }
@@ -37,20 +37,20 @@ impl Connection {
             }
             _ => {}
         }
-        let (mut link, client, auto_delete) = self.release();
+        let (mut framed, client, auto_delete) = self.release();
         let mut giving_up = Box::pin(give_up_queues(&client, auto_delete));
         let is_late = timeout(GIVE_UP_TIMEOUT, &mut giving_up).await.is_err();
         match &end {
             End::Disconnect(None) => {}
-            End::Disconnect(Some(receipt)) => link.send_receipt(receipt),
+            End::Disconnect(Some(receipt)) => framed.send_receipt(receipt),
             End::Error(error) => {
                 tracing::info!(%peer, detail = ?error.detail, "STOMP connection closed");
-                link.send_error(error, None);
+                framed.send_error(error, None);
             }
             End::Lost(error) => tracing::info!(%peer, %error, "STOMP connection lost"),
         }
         tokio::join!(
-            link.finish(),
+            framed.finish(),
             OptionFuture::from(is_late.then_some(giving_up))
         );
     }
@@ -78,7 +78,7 @@ impl Connection {
     }
 
     /// The consumers leave, and the connection counts against no limit any more. Returns its auto-delete queues too.
-    fn release(self) -> (Link, Client, Vec<Arc<Queue>>) {
+    fn release(self) -> (Framed, Client, Vec<Arc<Queue>>) {
         let metrics = &self.client.front.metrics;
         metrics.stomp_connections.dec();
         metrics
@@ -86,7 +86,7 @@ impl Connection {
             .dec_by(i64::try_from(self.subscriptions.len()).unwrap_or_default());
         let queues = self.subscriptions.into_values().map(|of| of.queue);
         (
-            self.link,
+            self.framed,
             self.client,
             queues.filter(|queue| queue.auto_delete).collect(),
         )

@@ -130,8 +130,8 @@ impl Connection {
         self.needs_lease = false;
         let renewal = self
             .publisher
-            .await_lease(&self.client, self.link.received_at);
-        self.link.beside(&self.client.front, renewal).await
+            .await_lease(&self.client, self.framed.received_at);
+        self.framed.beside(&self.client.front, renewal).await
     }
 
     fn route(&mut self, outgoing: &Outgoing<'_>, is_confirmed: bool) -> Result<Routed, Error> {

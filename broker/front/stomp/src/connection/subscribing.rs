@@ -17,7 +17,7 @@ use tokio::time::timeout;
 use super::Connection;
 use crate::error::Error;
 use crate::header;
-use crate::subscription::{self, Ack, Tag, Terms};
+use crate::subscription::{self, Ack, Options, Tag};
 
 /// Names of declared queues that a connection remembers. Beyond it, it forgets them and declares again.
 const DECLARED_MAX: usize = 1024;
@@ -31,7 +31,7 @@ const UNACKED_MAX: usize = 1_000_000;
 pub(super) struct Subscription {
     pub(super) tag: Tag,
     pub(super) queue: Arc<Queue>,
-    pub(super) terms: Terms,
+    pub(super) options: Options,
     /// Its queue was declared and bound for it, so UNSUBSCRIBE may delete that.
     is_bound: bool,
     /// The number of the receipt of its UNSUBSCRIBE, which follows its last delivery.
@@ -41,7 +41,7 @@ pub(super) struct Subscription {
 impl Connection {
     pub(super) async fn subscribe(&mut self, frame: &Frame) -> Result<(), Error> {
         let destination = header::destination(frame)?;
-        let (tag, terms) = (Tag::of(frame)?, Terms::of(frame)?);
+        let (tag, options) = (Tag::of(frame)?, Options::of(frame)?);
         if self.active.contains_key(&tag) {
             let tag = String::from_utf8_lossy(&tag.0);
             let detail = format!("A subscription identified by '{tag}' already exists.");
@@ -51,7 +51,7 @@ impl Connection {
         let (exchange, key) = destination.address().unwrap_or_default();
         if exchange.is_empty() {
             self.declare_for(frame, &destination).await?;
-            return self.attach(tag, key, terms, false).await;
+            return self.attach(tag, key, options, false).await;
         }
         // A subscription that will be refused must not cost a queue.
         let (client, before) = (&self.client, self.client.vhost());
@@ -73,10 +73,10 @@ impl Connection {
         };
         let subscribed = async {
             // The consumer comes first: an auto-delete queue that never had one would stay.
-            self.attach(tag, &queue, terms, true).await?;
+            self.attach(tag, &queue, options, true).await?;
             let late = Outage::Binding { action: "add" };
             let binding = change(&self.client, late, topology::bind(&self.client, binding));
-            self.link.beside(&self.client.front, binding).await?
+            self.framed.beside(&self.client.front, binding).await?
         };
         let subscribed = subscribed.await;
         if subscribed.is_err()
@@ -108,7 +108,7 @@ impl Connection {
         } else if queue.auto_delete {
             // A SUBSCRIBE that follows with the same name must get a new queue, not the one that goes.
             let deletion = await_deletion(&self.client, vec![queue]);
-            self.link.beside(&self.client.front, deletion).await?;
+            self.framed.beside(&self.client.front, deletion).await?;
         }
         if let Some(receipt) = header::receipt(frame)
             && let Some(subscription) = self.subscriptions.get_mut(&consumer)
@@ -135,7 +135,7 @@ impl Connection {
             ..Declare::default()
         };
         let queue = self.declare(&declare).await?;
-        self.attach(tag, &queue, Terms::default(), false).await?;
+        self.attach(tag, &queue, Options::default(), false).await?;
         Ok(queue)
     }
 
@@ -175,14 +175,14 @@ impl Connection {
             late,
             topology::queue::declare(client, &hosts, declare),
         );
-        Ok(self.link.beside(&client.front, declaring).await??.name)
+        Ok(self.framed.beside(&client.front, declaring).await??.name)
     }
 
     async fn delete(&mut self, queue: &str, if_empty: bool) -> Result<(), Error> {
         let (client, hosts) = (&self.client, self.session.caller());
         let deletion = topology::queue::delete(client, &hosts, queue, false, if_empty);
         let deletion = change(client, Outage::DeleteQueue, deletion);
-        self.link.beside(&client.front, deletion).await?.map(drop)
+        self.framed.beside(&client.front, deletion).await?.map(drop)
     }
 
     fn check_subscription_limit(&self) -> Result<(), Error> {
@@ -205,15 +205,15 @@ impl Connection {
         &mut self,
         tag: Tag,
         queue: &str,
-        terms: Terms,
+        options: Options,
         is_bound: bool,
     ) -> Result<(), Error> {
-        let no_ack = terms.ack == Ack::Auto;
+        let no_ack = options.ack == Ack::Auto;
         let wanted = Wanted {
             no_ack,
             exclusive: false,
-            prefetch: terms.prefetch,
-            arguments: &terms.arguments,
+            prefetch: options.prefetch,
+            arguments: &options.arguments,
         };
         let channel = if no_ack {
             self.auto_channel
@@ -225,7 +225,7 @@ impl Connection {
                 .map_err(Error::of)?;
         let front = &self.client.front;
         let attached = timeout(front.config.operation_timeout, attaching.attached);
-        (self.link.beside(front, attached).await?)
+        (self.framed.beside(front, attached).await?)
             .map_err(|_| Error::of(Outage::late(&queue, consumer::CONSUMING)))?
             .map_err(|error| Error::of(consumer::refused(&queue, &error)))?;
         front.metrics.consumers.inc();
@@ -233,7 +233,7 @@ impl Connection {
         let subscription = Subscription {
             tag,
             queue,
-            terms,
+            options,
             is_bound,
             receipt: None,
         };

@@ -58,13 +58,13 @@ fn a_durable_subscription_has_the_name_that_rabbitmq_gives_it() {
 #[test]
 fn consumer_headers_become_typed_arguments() {
     let headers = "ack:client prefetch-count:70000 x-stream-offset:timestamp=5 x-stream-filter:a,b";
-    let terms = Terms::of(&frame(Command::Subscribe, headers)).unwrap();
-    assert_eq!((terms.ack, terms.prefetch), (Ack::Cumulative, u16::MAX));
+    let options = Options::of(&frame(Command::Subscribe, headers)).unwrap();
+    assert_eq!((options.ack, options.prefetch), (Ack::Cumulative, u16::MAX));
     assert_eq!(
-        terms.arguments.get("x-stream-offset"),
+        options.arguments.get("x-stream-offset"),
         Some(&Value::Timestamp(5))
     );
     let filters = Value::Array(vec!["a".into(), "b".into()]);
-    assert_eq!(terms.arguments.get("x-stream-filter"), Some(&filters));
-    assert!(Terms::of(&frame(Command::Subscribe, "ack:never")).is_err());
+    assert_eq!(options.arguments.get("x-stream-filter"), Some(&filters));
+    assert!(Options::of(&frame(Command::Subscribe, "ack:never")).is_err());
 }

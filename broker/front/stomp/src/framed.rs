@@ -4,9 +4,9 @@ use std::io;
 use std::pin::pin;
 use std::time::Duration;
 
-use broker_net::socket::{Messages, Read, Socket};
-use broker_vhost::Front;
+use broker_net::socket::{Messages, Socket};
 use broker_vhost::slow::Pace;
+use broker_vhost::{Front, input};
 use bytes::{BufMut as _, BytesMut};
 use stomp_wire::{Encoder, HeartBeats, Version};
 use tokio::time::{Instant, sleep_until, timeout};
@@ -20,7 +20,7 @@ const OUTPUT_BYTES_MAX: usize = 1 << 20;
 /// How long a client has to take the last output.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
 
-pub(crate) struct Link {
+pub(crate) struct Framed {
     pub(crate) socket: Socket,
     pub(crate) version: Version,
     pub(crate) heart_beats: HeartBeats,
@@ -34,7 +34,7 @@ pub(crate) struct Link {
     pub(crate) received_bytes: u64,
 }
 
-impl Link {
+impl Framed {
     pub(crate) fn new(
         front: &Front,
         socket: Socket,
@@ -127,21 +127,12 @@ impl Link {
 
     /// Never waits. `true` if the input has grown. The end of the stream is an error.
     pub(crate) fn read(&mut self, is_memory_short: bool) -> io::Result<bool> {
-        let before = self.socket.input.len();
-        let read = if is_memory_short {
-            self.socket.try_read_little()
-        } else {
-            self.socket.try_read()
+        let Some(bytes) = input::read(&mut self.socket, is_memory_short)? else {
+            return Ok(false);
         };
-        match read? {
-            Read::Some => {
-                self.received_at = Instant::now();
-                self.received_bytes += (self.socket.input.len() - before) as u64;
-                Ok(true)
-            }
-            Read::Nothing => Ok(false),
-            Read::End => Err(io::ErrorKind::UnexpectedEof.into()),
-        }
+        self.received_at = Instant::now();
+        self.received_bytes += bytes;
+        Ok(true)
     }
 
     /// When a heart-beat must be sent.

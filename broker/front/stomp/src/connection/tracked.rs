@@ -3,6 +3,7 @@
 use amqp_wire::ReplyCode;
 use broker_queue_store::values;
 use broker_vhost::publisher::Publisher;
+use broker_vhost::revocation;
 use broker_vhost::tracking::{Activity, Channel, Consumer, Control};
 
 use super::Connection;
@@ -23,16 +24,8 @@ impl Connection {
 
     /// Fails if the connection consumes without the right to. The messages of a transaction are checked at its commit.
     pub(super) fn review_access(&mut self) -> Result<(), Error> {
-        self.access.review(&self.client)?;
-        // The deletion of a virtual host closes its connections with a reason of its own.
-        if !self
-            .client
-            .front
-            .metadata
-            .image()
-            .vhosts
-            .contains_key(&self.client.vhost)
-        {
+        self.revocation.review(&self.client)?;
+        if revocation::is_vhost_deleted(&self.client) {
             return Ok(());
         }
         // Publishes along a known route are not checked again.
@@ -47,10 +40,10 @@ impl Connection {
             key: Some(self.session.key_of(*consumer)),
             tag: String::from_utf8_lossy(&of.tag.0).into_owned(),
             queue: of.queue.name.to_string(),
-            no_ack: of.terms.ack == Ack::Auto,
+            no_ack: of.options.ack == Ack::Auto,
             exclusive: false,
-            prefetch: of.terms.prefetch,
-            arguments: values::from_wire(&of.terms.arguments),
+            prefetch: of.options.prefetch,
+            arguments: values::from_wire(&of.options.arguments),
         });
         let transactions = &self.transactions.open;
         let channel = Channel {
@@ -65,8 +58,8 @@ impl Connection {
         };
         Activity {
             blocked: self.session.is_blocked(),
-            received_bytes: self.link.received_bytes,
-            sent_bytes: self.link.sent_bytes,
+            received_bytes: self.framed.received_bytes,
+            sent_bytes: self.framed.sent_bytes,
             channels: vec![channel],
         }
     }
