@@ -14,19 +14,19 @@ use std::time::Duration;
 
 use amqp10_wire::frame::HEARTBEAT;
 use amqp10_wire::{Condition, Error};
-use broker_net::socket::{Read, Socket};
+use broker_net::socket::Socket;
 use broker_queue::{Event, Events, Shortage};
-use broker_vhost::Front;
 use broker_vhost::direct_reply::Reply;
 use broker_vhost::hand_over::Greeted;
-use broker_vhost::revocation::Revocation;
+use broker_vhost::revocation::{self, Revocation};
 use broker_vhost::slow::Pace;
 use broker_vhost::tracking::{Control, Tracked};
+use broker_vhost::{Front, listening};
 use bytes::BufMut as _;
 use futures::StreamExt as _;
 use futures::future::OptionFuture;
 use tokio::sync::watch;
-use tokio::time::{Instant, sleep_until, timeout_at};
+use tokio::time::{Instant, sleep_until};
 use tokio_util::sync::CancellationToken;
 
 use crate::context::Context;
@@ -109,17 +109,10 @@ async fn open(
     config: Arc<Config>,
 ) -> Option<(Box<Connection>, Events)> {
     let (peer, pending) = (greeted.origin.address, greeted.pending.as_ref());
-    // Followed from before the login, so that no change is missed.
-    let mut access_changes = front.security.changes();
-    access_changes.mark_unchanged();
-    let shaking = async {
-        let shaking = handshake::shake(greeted.opened, greeted.origin, pending, front, &config);
-        match pending {
-            Some(pending) => pending.unless_evicted(shaking).await.unwrap_or(Ok(None)),
-            None => shaking.await,
-        }
-    };
-    let welcomed = match timeout_at(greeted.deadline, shaking).await {
+    let access_changes = revocation::watch_changes(front);
+    let shaking = handshake::shake(greeted.opened, greeted.origin, pending, front, &config);
+    let guarded = listening::guard_handshake(pending, greeted.deadline, Box::pin(shaking));
+    let welcomed = match guarded.await {
         Ok(Ok(welcomed)) => welcomed?,
         Ok(Err(error)) => {
             tracing::debug!(%peer, %error, "AMQP 1.0 connection lost in its handshake");
@@ -130,18 +123,14 @@ async fn open(
             return None;
         }
     };
-    let (mut queues, mut events) = front.queues.open();
+    let (mut queues, mut events) = front.open_session();
     events.pace_drains(queues.caller());
-    if let Some(wait_max) = front.config.publish_wait_max {
-        queues.wait_at_most(wait_max);
-    }
-    queues.mark_as_live();
     queues.explain_refusals();
     let now = Instant::now();
     let connection = Connection {
         socket: welcomed.socket,
         revocation: Revocation::new(&welcomed.client, access_changes),
-        cx: Context::new(welcomed.client, config, welcomed.terms, queues),
+        cx: Context::new(welcomed.client, config, welcomed.negotiated, queues),
         sessions: BTreeMap::new(),
         begun: 0,
         pace: Pace::new(front),
@@ -182,13 +171,13 @@ impl Connection {
                 ready.and_then(|()| self.read())?;
                 // Events that queues have sent meanwhile go out with the answers.
                 if self.cx.out.is_empty() {
-                    self.hear(events.try_recv());
+                    self.take_events(events.try_recv());
                 }
                 // `readable` does not yield while the client keeps sending.
                 tokio::task::consume_budget().await;
             }
             Woken::Writable(ready) => ready?,
-            Woken::Queues(happened) => self.hear(happened),
+            Woken::Queues(happened) => self.take_events(happened),
             Woken::Operation(finished) => self.finish(finished)?,
             Woken::Replies(replies) => self.take_replies(replies),
             Woken::Control(control) => self.control(control)?,
@@ -205,21 +194,13 @@ impl Connection {
     }
 
     fn read(&mut self) -> io::Result<()> {
-        let before = self.socket.input.len();
-        let read = match self.cx.queues.is_short() {
-            true => self.socket.try_read_little()?,
-            false => self.socket.try_read()?,
-        };
-        match read {
-            Read::Some => {
-                self.received_at = Instant::now();
-                self.alive_at = self.received_at;
-                self.received_bytes += (self.socket.input.len() - before) as u64;
-                Ok(())
-            }
-            Read::Nothing => Ok(()),
-            Read::End => Err(io::ErrorKind::UnexpectedEof.into()),
+        let is_short = self.cx.queues.is_short();
+        if let Some(bytes) = broker_vhost::input::read(&mut self.socket, is_short)? {
+            self.received_at = Instant::now();
+            self.alive_at = self.received_at;
+            self.received_bytes += bytes;
         }
+        Ok(())
     }
 
     /// Grants credit, delivers, and writes what the socket takes. Returns whether the queues have capacity.
@@ -327,7 +308,7 @@ impl Connection {
     }
 
     fn heartbeat_at(&self) -> Option<Instant> {
-        let interval = Duration::from_millis((self.cx.terms.idle_timeout_ms / 2).into());
+        let interval = Duration::from_millis((self.cx.negotiated.idle_timeout_ms / 2).into());
         (!interval.is_zero() && self.cx.out.is_empty()).then(|| self.sent_at + interval)
     }
 

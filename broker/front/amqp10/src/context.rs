@@ -1,4 +1,4 @@
-//! What the sessions of one connection share.
+//! The state that the sessions of one connection share.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -16,7 +16,7 @@ use futures::future::BoxFuture;
 use futures::stream::FuturesUnordered;
 
 use crate::Config;
-use crate::handshake::Terms;
+use crate::handshake::Negotiated;
 use crate::session::Finished;
 
 /// Output above which a connection stops reading and delivering until it has gone out.
@@ -30,7 +30,7 @@ pub(crate) struct Context {
     pub out: BytesMut,
     pub client: Arc<Client>,
     pub config: Arc<Config>,
-    pub terms: Terms,
+    pub negotiated: Negotiated,
     pub queues: broker_queue::Session,
     pub publisher: Publisher,
     /// The session and the handle of each link.
@@ -56,7 +56,7 @@ impl Context {
     pub(crate) fn new(
         client: Client,
         config: Arc<Config>,
-        terms: Terms,
+        negotiated: Negotiated,
         queues: broker_queue::Session,
     ) -> Self {
         Self {
@@ -65,7 +65,7 @@ impl Context {
             waiting_bytes: MemoryCharge::of(&client.front.waiting_bytes),
             client: Arc::new(client),
             config,
-            terms,
+            negotiated,
             queues,
             links: BTreeMap::new(),
             consumers: 0,
@@ -125,6 +125,6 @@ impl Context {
     }
 
     pub(crate) fn fitted(&self, error: Error) -> Error {
-        error.fitted(self.terms.frame_max)
+        error.fitted(self.negotiated.frame_max)
     }
 }

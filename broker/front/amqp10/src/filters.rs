@@ -93,7 +93,7 @@ impl<'a> Filters<'a> {
         Filter::of(&arguments)
     }
 
-    /// What the consumer reads.
+    /// The part of a stream that the consumer reads.
     pub(crate) fn selection(&self, mqtt_exchange: &Arc<str>) -> Result<Selection, Fault> {
         let start =
             Start::of(&self.arguments, STREAM_OFFSET, wall_ms()).map_err(stream::Error::from)?;

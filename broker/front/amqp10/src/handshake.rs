@@ -8,14 +8,14 @@ use amqp10_wire::performative::{Open, Performative, reply};
 use amqp10_wire::sasl::{self, Code, Request};
 use amqp10_wire::{Condition, Error};
 use broker_auth::{Login, Origin};
-use broker_net::socket::{Read, Socket};
+use broker_net::socket::Socket;
 use broker_net::{Certificate, PendingLogin};
 use broker_queue_store::values;
 use broker_runtime::clock::wall_ms;
 use broker_vhost::listening::Opened;
 use broker_vhost::login::Claim;
 use broker_vhost::topology::Client;
-use broker_vhost::{Front, node, tracking};
+use broker_vhost::{Front, input, node, tracking};
 use bytes::{BufMut as _, Bytes, BytesMut};
 
 use crate::{Config, convert};
@@ -30,12 +30,12 @@ const IDLE_TIMEOUT_MS_MIN: u32 = 1_000;
 pub(crate) struct Welcomed {
     pub socket: Socket,
     pub client: Client,
-    pub terms: Terms,
+    pub negotiated: Negotiated,
     pub described: tracking::Connection,
 }
 
-/// What the client's `open` has settled.
-pub(crate) struct Terms {
+/// The values that were negotiated in `open`.
+pub(crate) struct Negotiated {
     pub container_id: String,
     /// The size limit of the frames that the broker sends.
     pub frame_max: u32,
@@ -76,10 +76,10 @@ pub(crate) async fn shake(
     };
     let shaken = async {
         let (login, mechanism) = shake.log_in(opened.certificate.as_ref()).await?;
-        let (vhost, terms, client_properties) = shake.open(&login, config).await?;
-        Ok((login, mechanism, vhost, terms, client_properties))
+        let (vhost, negotiated, client_properties) = shake.open(&login, config).await?;
+        Ok((login, mechanism, vhost, negotiated, client_properties))
     };
-    let (login, mechanism, vhost, terms, mut client_properties) = match shaken.await {
+    let (login, mechanism, vhost, negotiated, mut client_properties) = match shaken.await {
         Ok(shaken) => shaken,
         Err(Stop::Lost(error)) => return Err(error),
         Err(Stop::Refused(error)) => {
@@ -89,32 +89,22 @@ pub(crate) async fn shake(
         }
     };
     shake.socket.write_all(&mut shake.out).await?;
-    let (peer, local) = (shake.origin.address, opened.local);
+    let client = Client::new(front.clone(), shake.origin, login, vhost);
     // The management API shows it as a field of the connection.
-    let container_id = machine::value::Value::String(terms.container_id.clone());
+    let container_id = machine::value::Value::String(negotiated.container_id.clone());
     client_properties.insert("container_id".to_owned(), container_id);
     let described = tracking::Connection {
-        broker: front.metadata.this_broker(),
-        number: 0,
-        name: format!("{peer} -> {local}"),
-        peer,
-        local,
-        vhost: vhost.to_string(),
-        user: login.name.clone(),
         mechanism: mechanism.to_owned(),
-        protocol: Some("AMQP 1-0".to_owned()),
-        has_tls: shake.origin.listener.protocol.has_tls(),
         client_properties,
-        channel_max: terms.channel_max,
-        frame_max: terms.frame_max.into(),
+        channel_max: negotiated.channel_max,
+        frame_max: negotiated.frame_max.into(),
         heartbeat_s: front.config.heartbeat_s,
-        connected_at_ms: wall_ms(),
-        activity: None,
+        ..tracking::Connection::of(&client, opened.local, "AMQP 1-0".to_owned(), wall_ms())
     };
     Ok(Some(Welcomed {
         socket: shake.socket,
-        client: Client::new(front.clone(), shake.origin, login, vhost),
-        terms,
+        client,
+        negotiated,
         described,
     }))
 }
@@ -192,7 +182,7 @@ impl Shake<'_> {
         &mut self,
         login: &Login,
         config: &Config,
-    ) -> Result<(Arc<str>, Terms, machine::value::Table), Stop> {
+    ) -> Result<(Arc<str>, Negotiated, machine::value::Table), Stop> {
         self.exchange_headers(AMQP_HEADER).await?;
         let body = self.frame(Kind::Amqp, self.front.config.frame_max).await;
         let mut channel_max = config.sessions_max.saturating_sub(1);
@@ -205,7 +195,7 @@ impl Shake<'_> {
             };
             channel_max = channel_max.min(open.channel_max);
             let vhost = admit(self.front, login, &open).await?;
-            let terms = Terms {
+            let negotiated = Negotiated {
                 container_id: open.container_id.to_owned(),
                 frame_max: open.frame_max,
                 channel_max,
@@ -213,7 +203,7 @@ impl Shake<'_> {
             };
             Ok((
                 vhost,
-                terms,
+                negotiated,
                 values::from_wire(&convert::table(open.properties)),
             ))
         };
@@ -284,10 +274,7 @@ impl Shake<'_> {
         // `readable` does not yield while the client keeps sending.
         tokio::task::consume_budget().await;
         self.socket.readable().await?;
-        match self.socket.try_read_little()? {
-            Read::End => Err(io::ErrorKind::UnexpectedEof.into()),
-            Read::Some | Read::Nothing => Ok(()),
-        }
+        input::read(&mut self.socket, true).map(drop)
     }
 }
 

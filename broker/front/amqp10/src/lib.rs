@@ -64,7 +64,7 @@ impl Config {
     }
 }
 
-/// What the front of the AMQP port calls with each connection of AMQP 1.0.
+/// The callback that the front of the AMQP port runs for each connection of AMQP 1.0.
 pub fn hand_over(front: Arc<Front>, config: Config) -> HandOver {
     let config = Arc::new(config);
     HandOver::new(move |greeted| Box::pin(connection::run(greeted, front.clone(), config.clone())))

@@ -38,7 +38,7 @@ pub(crate) struct Incoming {
     pub settles: SettleMode,
     pub credit: Credit,
     /// It is in its session's list of links that need credit.
-    pub is_hungry: bool,
+    pub is_low_on_credit: bool,
     /// A message whose last frame has not come.
     pub partial: Option<Partial>,
     pub unconfirmed: Ring<Unconfirmed>,
@@ -97,7 +97,7 @@ pub(crate) enum Source {
 pub(crate) struct Subscription {
     pub queue: Arc<Queue>,
     pub consumer: Consumer,
-    /// What the client has asked and the queue has not answered.
+    /// The client's request that the queue has not answered.
     pub ask: Ask,
     /// The broker's `attach`, until the queue is known to have the consumer.
     pub answer: Option<BytesMut>,
@@ -114,7 +114,7 @@ impl Incoming {
                 delivery_count,
                 left,
             },
-            is_hungry: false,
+            is_low_on_credit: false,
             partial: None,
             unconfirmed: Ring::default(),
             unconfirmed_bytes: 0,
@@ -127,19 +127,19 @@ impl Incoming {
     }
 
     /// True once, when the link has used half of its credit.
-    pub(crate) fn becomes_hungry(&mut self) -> bool {
-        let becomes = !self.is_hungry && self.credit.left <= self.target.credit() / 2;
-        self.is_hungry |= becomes;
+    pub(crate) fn runs_low_on_credit(&mut self) -> bool {
+        let becomes = !self.is_low_on_credit && self.credit.left <= self.target.credit() / 2;
+        self.is_low_on_credit |= becomes;
         becomes
     }
 
     /// Gives the link its whole credit, unless too many of its publishes wait for their queues.
-    pub(crate) fn feed(&mut self) -> bool {
+    pub(crate) fn renew_credit(&mut self) -> bool {
         let open = self.unconfirmed.len();
         let may = open < PUBLISHER_CREDIT as usize
             || (open < UNCONFIRMED_MAX && self.unconfirmed_bytes < UNCONFIRMED_BYTES_MAX);
         if may {
-            (self.credit.left, self.is_hungry) = (self.target.credit(), false);
+            (self.credit.left, self.is_low_on_credit) = (self.target.credit(), false);
         }
         may
     }

@@ -44,7 +44,7 @@ pub(crate) struct Session {
     detached: BTreeSet<u32>,
     publishers: usize,
     /// Incoming links that have used half of their credit.
-    hungry: Vec<u32>,
+    low_on_credit: Vec<u32>,
     /// The bytes of messages whose last frame has not come.
     unfinished_bytes: usize,
     outbox: Outbox,
@@ -73,7 +73,7 @@ impl Session {
             links: BTreeMap::new(),
             detached: BTreeSet::new(),
             publishers: 0,
-            hungry: Vec::new(),
+            low_on_credit: Vec::new(),
             unfinished_bytes: 0,
             outbox: Outbox::default(),
             deliveries: 0,

@@ -1,8 +1,9 @@
-//! What reaches a connection from the broker's side: its queues, direct replies, changed rights and administrators.
+//! Handles events from the broker's side: queue events, direct replies, changed rights and administrators' requests.
 
 use broker_queue::{ChannelId, Event, Notice};
 use broker_vhost::direct_reply::Reply;
 use broker_vhost::publisher::Publisher;
+use broker_vhost::revocation;
 use broker_vhost::tracking::{Activity, Control};
 
 use super::{Connection, End};
@@ -10,7 +11,7 @@ use crate::context::Context;
 use crate::session::Session;
 
 impl Connection {
-    pub(super) fn hear(&mut self, events: Vec<Event>) {
+    pub(super) fn take_events(&mut self, events: Vec<Event>) {
         for event in events {
             let (Event::Confirmed { channel, .. }
             | Event::Delivered { channel, .. }
@@ -71,15 +72,7 @@ impl Connection {
     pub(super) fn review_access(&mut self) -> Result<(), End> {
         let cx = &mut self.cx;
         self.revocation.review(&cx.client)?;
-        // The deletion of a virtual host closes its connections with a reason of its own.
-        if !cx
-            .client
-            .front
-            .metadata
-            .image()
-            .vhosts
-            .contains_key(&cx.client.vhost)
-        {
+        if revocation::is_vhost_deleted(&cx.client) {
             return Ok(());
         }
         // Publishes along a known route are not checked again.

@@ -97,7 +97,7 @@ impl Connection {
     }
 
     fn begin(&mut self, channel: u16, begin: &Begin) -> Result<(), Error> {
-        let channel_max = self.cx.terms.channel_max;
+        let channel_max = self.cx.negotiated.channel_max;
         if channel > channel_max {
             return Err(Condition::FramingError.because(format!(
                 "channel number ({channel}) exceeds maximum channel number ({channel_max}); see millrace.amqp.sessions.max"

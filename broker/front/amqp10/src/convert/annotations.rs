@@ -17,7 +17,7 @@ const ROUTING_KEY: &str = "x-routing-key";
 /// Headers that the broker writes into the stored properties.
 const STORED: [&str; 3] = [STREAM_OFFSET, "x-stream-partition", "x-delay"];
 
-/// What the broker knows of a message beyond its address. Most messages have none of it.
+/// The facts that the broker adds to a message, apart from its address. Most messages have none.
 pub(super) struct History {
     occasion: Occasion,
     deaths: Option<Arc<Deaths>>,

@@ -15,7 +15,7 @@ use super::of_mqtt::OfMqtt;
 use super::values::{distinct, milliseconds, write_field};
 use super::{ENCODED_BODY, URN};
 
-/// What the queue says about one delivery.
+/// The queue's facts about one delivery.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Occasion {
     pub is_of_stream: bool,

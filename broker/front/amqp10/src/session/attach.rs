@@ -66,7 +66,7 @@ impl Session {
         let resolver = Resolver {
             client: cx.client.clone(),
             hosts: cx.queues.caller(),
-            container_id: cx.terms.container_id.clone(),
+            container_id: cx.negotiated.container_id.clone(),
             takes_address_v1: cx.config.takes_address_v1,
         };
         let (body, bound) = (

@@ -15,15 +15,15 @@ use crate::context::{Context, OUTPUT_BYTES_MAX};
 use crate::convert::{self, Occasion};
 use crate::link::{Link, Outgoing};
 
-/// What a transfer needs to know of its link.
+/// The settings of a link that a transfer needs.
 #[derive(Clone, Copy)]
-struct Terms {
+struct LinkSettings {
     handle: u32,
     is_presettled: bool,
     message_bytes_max: u64,
 }
 
-impl Terms {
+impl LinkSettings {
     fn of(handle: u32, link: &Outgoing) -> Self {
         Self {
             handle,
@@ -111,8 +111,8 @@ impl Session {
                 }
                 Item::Message(message) => {
                     if let Some(link) = self.links.get_mut(&handle).and_then(Link::outgoing) {
-                        let terms = Terms::of(handle, link);
-                        self.begin_message(cx, terms, |cx| cx.out.extend_from_slice(&message));
+                        let settings = LinkSettings::of(handle, link);
+                        self.begin_message(cx, settings, |cx| cx.out.extend_from_slice(&message));
                     }
                 }
             }
@@ -130,7 +130,7 @@ impl Session {
         else {
             return;
         };
-        let terms = Terms::of(handle, link);
+        let settings = LinkSettings::of(handle, link);
         let is_of_stream = matches!(subscription.queue.kind, QueueKind::Stream { .. });
         let (first, mut sent) = (self.deliveries, Sent::default());
         while cx.has_room()
@@ -152,11 +152,11 @@ impl Session {
                     &mut cx.out,
                 )
             };
-            let Some(number) = self.begin_message(cx, terms, write) else {
+            let Some(number) = self.begin_message(cx, settings, write) else {
                 break;
             };
-            sent.count(terms.is_presettled, delivery.redelivered);
-            if !terms.is_presettled {
+            sent.count(settings.is_presettled, delivery.redelivered);
+            if !settings.is_presettled {
                 self.unsettled.insert(number, delivery.receipt);
             }
         }
@@ -175,14 +175,14 @@ impl Session {
     fn begin_message(
         &mut self,
         cx: &mut Context,
-        terms: Terms,
+        settings: LinkSettings,
         write: impl FnOnce(&mut Context),
     ) -> Option<u64> {
-        let Terms {
+        let LinkSettings {
             handle,
             is_presettled: is_settled,
             message_bytes_max,
-        } = terms;
+        } = settings;
         let (start, number, id) = (cx.out.len(), self.deliveries, self.deliveries as u32);
         reply::transfer(&mut cx.out, self.channel, handle, id, is_settled, false);
         write(cx);
@@ -196,7 +196,7 @@ impl Session {
             return None;
         }
         self.deliveries += 1;
-        if TRANSFER_BYTES + bytes <= cx.terms.frame_max as usize {
+        if TRANSFER_BYTES + bytes <= cx.negotiated.frame_max as usize {
             frame::seal(&mut cx.out, start);
             self.windows.send();
         } else {
@@ -226,7 +226,7 @@ impl Session {
         let bytes = rest
             .payload
             .len()
-            .min(cx.terms.frame_max as usize - TRANSFER_BYTES);
+            .min(cx.negotiated.frame_max as usize - TRANSFER_BYTES);
         let (start, more) = (cx.out.len(), bytes < rest.payload.len());
         reply::transfer(
             &mut cx.out,

@@ -133,7 +133,7 @@ impl Session {
         remains
     }
 
-    /// What the link has not settled goes back to its queue. False if there is no such link.
+    /// The link's unsettled deliveries go back to their queue. False if there is no such link.
     pub(super) fn drop_link(
         &mut self,
         cx: &mut Context,
@@ -159,7 +159,7 @@ impl Session {
         if let Role::Incoming(incoming) = link.role {
             self.publishers -= usize::from(incoming.is_publisher());
             self.unfinished_bytes -= incoming.partial.map_or(0, |partial| partial.bytes.len());
-            self.hungry.retain(|hungry| *hungry != handle);
+            self.low_on_credit.retain(|other| *other != handle);
         }
         remains.temporary.extend(link.temporary);
         true

@@ -1,4 +1,4 @@
-//! What a session waits for beside its connection, and the frames that wait behind it.
+//! A session's slow operation, which does not hold up its connection, and the frames that wait behind it.
 
 use std::collections::VecDeque;
 
@@ -12,7 +12,7 @@ use crate::context::Context;
 use crate::fault::Fault;
 use crate::terminus::Node;
 
-/// What each waiting frame counts beside its bytes.
+/// Bytes charged for each waiting frame, in addition to its size.
 const WAITING_FRAME_BYTES: usize = 128;
 
 pub(crate) struct Finished {
@@ -21,7 +21,7 @@ pub(crate) struct Finished {
     done: Done,
 }
 
-/// What is left to do in the session. An `attach` is kept as the body of its frame.
+/// The step that the session takes after an operation. An `attach` is kept as the body of its frame.
 pub(super) enum Done {
     /// The user's channels are counted. There is an error if they are too many.
     Counted(Option<Error>),

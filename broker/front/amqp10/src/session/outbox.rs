@@ -1,4 +1,4 @@
-//! What a session has to send in order with its transfers. It waits here only for the client's window or for the socket.
+//! The output that a session sends in order with its transfers. It waits here only for the client's window or for the socket.
 
 use std::collections::VecDeque;
 use std::vec;
@@ -10,7 +10,7 @@ use bytes::Bytes;
 
 use crate::context::Context;
 
-/// What each message or item counts beside its bytes.
+/// Bytes charged for each message or item, in addition to its size.
 const ITEM_BYTES: usize = 128;
 /// Above this many waiting bytes the queues of a session lose their credit, until the outbox is empty.
 const PAUSE_BYTES: usize = 1 << 20;

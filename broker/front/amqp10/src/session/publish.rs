@@ -47,8 +47,8 @@ impl Session {
             cx.client.front.config.message_bytes_max,
         );
         self.unfinished_bytes += unfinished(link);
-        if link.becomes_hungry() {
-            self.hungry.push(handle);
+        if link.runs_low_on_credit() {
+            self.low_on_credit.push(handle);
         }
         let outcome = match whole {
             Ok(Some((publish, message))) if link.is_publisher() => {
@@ -133,19 +133,19 @@ impl Session {
             true => self.windows.shut(),
             false => self.windows.replenish(),
         };
-        let mut hungry = std::mem::take(&mut self.hungry);
-        hungry.retain(|handle| {
+        let mut low_on_credit = std::mem::take(&mut self.low_on_credit);
+        low_on_credit.retain(|handle| {
             let link = self.links.get_mut(handle).and_then(Link::incoming);
-            let is_fed = link.is_some_and(|link| {
-                (!link.is_publisher() || has_capacity && !is_short) && link.feed()
+            let is_renewed = link.is_some_and(|link| {
+                (!link.is_publisher() || has_capacity && !is_short) && link.renew_credit()
             });
-            if is_fed {
+            if is_renewed {
                 self.tell_credit(cx, *handle);
                 must_tell = false;
             }
-            !is_fed
+            !is_renewed
         });
-        self.hungry = hungry;
+        self.low_on_credit = low_on_credit;
         if must_tell {
             reply::flow(&mut cx.out, self.channel, &self.windows, None);
         }
@@ -172,8 +172,8 @@ impl Session {
             .filter(|link| link.partial.is_none())
         {
             link.credit.follow(flow);
-            if link.becomes_hungry() {
-                self.hungry.push(handle);
+            if link.runs_low_on_credit() {
+                self.low_on_credit.push(handle);
             }
         }
         if flow.echo {

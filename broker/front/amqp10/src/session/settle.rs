@@ -15,7 +15,7 @@ const DELIVERY_TIME: &str = "x-opt-delivery-time";
 
 /// Bytes of the annotations of one disposition, counted once for each delivery that it names.
 const MODIFIED_BYTES_MAX: usize = 4 << 20;
-/// What each annotation counts beside its name and its value.
+/// Bytes charged for each annotation, in addition to its name and its value.
 const ANNOTATION_BYTES: usize = 64;
 
 impl Session {
