@@ -1,8 +1,8 @@
 apiVersion: v2
 name: millrace
-description: The operator of Millrace, logs and queues for unmodified Kafka and AMQP clients
+description: The operator of Millrace, logs and queues for unmodified Kafka, AMQP, MQTT and STOMP clients
 type: application
 version: 0.3.0
 appVersion: 0.3.0
 kubeVersion: ">=1.31.0-0"
-keywords: [kafka, amqp, messaging, streaming]
+keywords: [kafka, amqp, mqtt, stomp, messaging, streaming]
