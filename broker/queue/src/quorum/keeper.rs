@@ -37,6 +37,8 @@ const GONE_AFTER: Duration = Duration::from_secs(10);
 const AGAIN: Duration = Duration::from_millis(200);
 /// Dead letters of one command.
 const BURIED_MAX: usize = 8_192;
+/// Declarations and removals that wait in the Raft group at once. They leave room for the batches of clients.
+const PROPOSED_TOGETHER_MAX: usize = 64;
 
 /// What the shard tells its keeper after each entry.
 #[derive(Default)]
@@ -212,19 +214,13 @@ impl Keeper {
                 } else {
                     BTreeSet::new()
                 };
-                for command in changes(
-                    self.shard,
-                    &self.outlook,
-                    ids,
-                    &image,
-                    self.links.policies(),
-                ) {
-                    if has_terms(&command) {
-                        // Every broker stamps messages before the ledger asks for stamps.
-                        self.links.await_others().await;
-                    }
-                    carried_out &= self.propose(&command).await;
+                let policies = self.links.policies();
+                let commands = changes(self.shard, &self.outlook, ids, &image, policies);
+                if commands.iter().any(has_terms) {
+                    // Every broker stamps messages before the ledger asks for stamps.
+                    self.links.await_others().await;
                 }
+                carried_out &= propose_all(&self.group, &commands).await;
                 compared = carried_out.then_some(image);
                 let buries = !due.settled.is_empty();
                 carried_out &= self.bury(due.settled, due.level).await;
@@ -236,12 +232,13 @@ impl Keeper {
                     // Messages that die or expire one after another would each have an entry of their own.
                     sleep(self.links.config().linger).await;
                 }
-                if ticked {
-                    continue;
-                }
+                // Before the next tick, because ticks may fall due without a pause.
                 let gone = gone(&mut silent, &alive.borrow_and_update());
                 for broker in gone {
                     self.propose(&Command::Gone { broker }).await;
+                }
+                if ticked {
+                    continue;
                 }
             } else {
                 // Nobody looks at it any more, and what is due would stay so.
@@ -295,6 +292,29 @@ impl Keeper {
         }
         proposed.is_ok()
     }
+}
+
+/// Proposes the commands in order, many in one Raft round trip. False if one of them may not have been carried out.
+pub(crate) async fn propose_all(group: &Group, commands: &[Command]) -> bool {
+    let mut carried_out = true;
+    // The level must be committed before a queue is declared at it.
+    for run in commands.split_inclusive(|command| matches!(command, Command::Adopt { .. })) {
+        for together in run.chunks(PROPOSED_TOGETHER_MAX) {
+            let enqueue = |command: &Command| group.enqueue(command.encode());
+            let outcomes: Vec<_> = together.iter().map(enqueue).collect();
+            for outcome in outcomes {
+                carried_out &= match outcome {
+                    Ok(outcome) => matches!(outcome.await, Ok(Ok(_))),
+                    Err(_) => false,
+                };
+            }
+        }
+        if !carried_out {
+            tracing::debug!("proposals of a shard's queues failed");
+            break;
+        }
+    }
+    carried_out
 }
 
 /// The queues in which the shard may differ from `image`. It agreed with `compared`, apart from its unseen queues.

@@ -204,12 +204,8 @@ impl Shards {
         let indexes = image.indexes();
         let named = queues.iter().filter_map(|id| indexes.queues.get(*id));
         let policies = self.0.links.policies();
-        for command in keeper::declarations(&carried.outlook, named, &image, policies) {
-            if carried.group.propose(command.encode()).await.is_err() {
-                return false;
-            }
-        }
-        true
+        let commands = keeper::declarations(&carried.outlook, named, &image, policies);
+        keeper::propose_all(&carried.group, &commands).await
     }
 }
 
