@@ -22,7 +22,7 @@ pub struct Login {
     pub proof: Proof,
     /// When its token expires.
     pub ends: Option<Instant>,
-    /// What `{client_id}` stands for in topic permissions. Only MQTT has one.
+    /// The value of `{client_id}` in topic permissions. Only MQTT has one.
     pub client_id: Option<Arc<str>>,
     /// From the claims of its token. [`Self::tags`] has the tags among them too.
     pub(crate) grants: Grants,

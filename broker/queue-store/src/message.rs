@@ -55,7 +55,7 @@ pub struct Message {
     pub stamp: Option<Arc<[u8]>>,
     /// `None` if it was published by AMQP 0-9-1, or if its properties say all.
     pub original: Option<Original>,
-    /// What consumers have added when they gave it back. Its headers have them too.
+    /// The annotations that consumers added when they gave the message back. Its headers have them too.
     pub annotations: Option<Arc<Annotations>>,
 }
 

@@ -89,7 +89,7 @@ pub struct Resume {
     pub credit: Option<Credit>,
 }
 
-/// What a consumer changes in a message that it gives back.
+/// The changes that a consumer makes to a message that it gives back.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Modification {
     pub annotations: Vec<EncodedAnnotation>,
@@ -107,7 +107,7 @@ pub struct EncodedAnnotation {
 }
 
 impl EncodedAnnotation {
-    /// What it counts against the limit. The fixed part bounds the number of annotations.
+    /// The bytes that count against the limit. The fixed part bounds the number of annotations.
     pub(crate) fn size(&self) -> usize {
         const FIXED_BYTES: usize = 64;
         FIXED_BYTES + self.name.len() + self.value.len() + self.header.len()
@@ -117,7 +117,7 @@ impl EncodedAnnotation {
 /// Why a queue has not taken a publish.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Refusal {
-    /// It is at a limit.
+    /// The queue is at a limit.
     MaxLen,
     Unavailable,
 }

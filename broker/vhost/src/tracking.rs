@@ -161,6 +161,12 @@ impl Tracking {
             .collect()
     }
 
+    fn count_here(&self, which: &Which) -> usize {
+        let here = self.0.here.read();
+        let open = here.open.values();
+        open.filter(|entry| which.is(&entry.connection)).count()
+    }
+
     async fn list_here(&self) -> Vec<Connection> {
         let described = self
             .entries(&Which::All)
@@ -200,7 +206,7 @@ impl Handler for Tracking {
         async move {
             let answer = match Question::decode(&request) {
                 Ok(Question::List) => serde_json::to_vec(&tracking.list_here().await),
-                Ok(Question::Count(which)) => serde_json::to_vec(&tracking.entries(&which).len()),
+                Ok(Question::Count(which)) => serde_json::to_vec(&tracking.count_here(&which)),
                 Ok(Question::CountChannels(which)) => {
                     serde_json::to_vec(&tracking.channels_here(&which))
                 }

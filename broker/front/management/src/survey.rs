@@ -65,7 +65,7 @@ pub(super) struct NodeStats {
     pub(super) alarms: (bool, bool),
     /// Of all protocols.
     pub(super) connections: u64,
-    /// Those of MQTT and STOMP among them.
+    /// With the listeners of MQTT and STOMP.
     pub(super) plugin_connections: u64,
     /// Of AMQP.
     pub(super) connections_opened: u64,

@@ -319,7 +319,7 @@ fn modification(input: &mut Bytes) -> Result<Modification, Malformed> {
     })
 }
 
-/// They are copied, because a shard keeps them and would keep the whole input with them.
+/// The annotations are copied, because a shard keeps them and would keep the whole input with them.
 pub(crate) fn annotations(input: &mut Bytes) -> Result<Vec<EncodedAnnotation>, Malformed> {
     let annotations = (0..count(input)?).map(|_| {
         Ok(EncodedAnnotation {

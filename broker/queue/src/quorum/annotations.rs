@@ -17,7 +17,7 @@ use crate::protocol::{EncodedAnnotation, LINKS_LEVEL, QueueId, request};
 
 /// For all messages of a shard. Members hold them in memory, and every snapshot has them.
 const SHARD_BYTES_MAX: usize = 32 << 20;
-/// What an annotation takes in memory beside its size.
+/// The memory of an annotation beyond its size.
 const OVERHEAD_BYTES: usize = 128;
 /// Larger properties get no headers for their annotations, because they must fit one frame.
 const PROPERTIES_BYTES_MAX: usize = 96 << 10;

@@ -14,14 +14,14 @@ use crate::stream::Selection;
 /// The unsettled deliveries of a consumer with link credit and no prefetch. It is the largest prefetch of AMQP 0-9-1.
 pub const UNSETTLED_MAX: u16 = u16::MAX;
 
-/// What the session keeps beside the consumer's [`Credit`].
+/// The session's own state beside the consumer's [`Credit`].
 #[derive(Default)]
 pub(super) struct Link {
     /// The last grant that asked for an answer.
     asked: u64,
     /// The last grant that was sent.
     sent: u64,
-    /// What the front has heard last.
+    /// The last value that the front was told.
     is_active: Option<bool>,
 }
 

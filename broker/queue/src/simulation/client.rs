@@ -35,7 +35,7 @@ pub(super) struct Connection {
     /// With their queues; without those that were cancelled.
     consumers: BTreeMap<Consumer, Arc<Queue>>,
     cancelling: BTreeSet<Consumer>,
-    /// Those of the consumers that have link credit.
+    /// The consumers that have link credit.
     credits: BTreeMap<Consumer, Link>,
     held: Vec<(Receipt, MessageId)>,
     published: u64,

@@ -89,7 +89,7 @@ impl Consumer {
         }
     }
 
-    /// It gets nothing before its first grant.
+    /// The consumer gets nothing before its first grant.
     pub(super) fn use_credit(&mut self, no_ack: bool) {
         self.account = Some(Account::new(self.leaders.clone(), self.topic));
         self.no_ack = no_ack;

@@ -26,7 +26,7 @@ pub(crate) enum Arrival {
 
 pub(super) enum Shaken {
     Opened(Box<Opened>),
-    /// It speaks AMQP 1.0.
+    /// The client speaks AMQP 1.0.
     Foreign(HandOver, Box<(listening::Opened, Origin)>),
 }
 

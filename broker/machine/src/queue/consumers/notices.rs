@@ -1,4 +1,4 @@
-//! What consumers with link credit are told: the answers to their grants, and which of them is the single active one.
+//! Notices to consumers with link credit: the answers to their grants, and which consumer is the single active one.
 
 use std::collections::BTreeSet;
 
@@ -11,7 +11,7 @@ use crate::queue::{ConsumerKey, Effect};
 pub(super) struct Notices {
     /// Their grants have no answer yet.
     pub(super) asking: BTreeSet<ConsumerKey>,
-    /// They are told whether they are active before the current command ends.
+    /// These consumers are told whether they are active before the current command ends.
     announced: BTreeSet<ConsumerKey>,
 }
 
