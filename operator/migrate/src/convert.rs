@@ -35,6 +35,7 @@ mod shape;
 mod shovels;
 mod stated;
 mod strimzi;
+mod subscriptions;
 #[cfg(test)]
 mod tests;
 mod topology;
@@ -92,6 +93,7 @@ fn of_documents(
 ) -> Result<Converted> {
     let mut all = collect(documents, options)?;
     mirrored::convert(&mut all);
+    subscriptions::move_to_definitions(&mut all);
     routing::join(&mut all);
     remainder::add_vhosts(&mut all);
     let clusters = installation::manifests(&mut all);

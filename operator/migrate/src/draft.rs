@@ -130,6 +130,12 @@ pub(super) fn is_reserved(name: &str) -> bool {
     name.is_empty() || name.starts_with("amq.")
 }
 
+/// Whether the broker has named this queue for a subscription of MQTT or STOMP.
+pub(super) fn is_subscription(queue: &str) -> bool {
+    let prefixes = ["mqtt-share-", "mqtt-subscription-", "stomp-subscription-"];
+    prefixes.iter().any(|prefix| queue.starts_with(prefix))
+}
+
 /// Such as `binding from 'shop' to queue 'mail' with key 'a.#' of vhost '/'`.
 pub(super) fn binding_subject(source: &Scoped, binding: &admin::Binding) -> String {
     let (kind, name) = destination(binding);

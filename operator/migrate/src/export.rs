@@ -9,7 +9,9 @@ use crds::deletion::DeletionPolicy;
 use crds::group_failures::GroupType;
 
 use super::assembly::assemble;
-use super::draft::{Cluster, Draft, Entry, Envelope, Object, Scoped, binding_subject, is_reserved};
+use super::draft::{
+    Cluster, Draft, Entry, Envelope, Object, Scoped, binding_subject, is_reserved, is_subscription,
+};
 use super::remark::{Origin, in_vhost};
 use super::{Brokers, Output, Remark};
 
@@ -227,7 +229,7 @@ impl Export<'_> {
             let bindings: Vec<Entry> = (exchange.bindings.iter())
                 .filter(|binding| match &binding.destination {
                     to if self.is_whole => lasting.contains(&(&*at.vhost, to.clone())),
-                    Destination::Queue(name) => !is_reserved(name),
+                    Destination::Queue(name) => !is_reserved(name) && !is_subscription(name),
                     Destination::Exchange(_) => true,
                 })
                 .map(|binding| Entry {
@@ -373,7 +375,7 @@ fn holds_ledger(queue: &admin::Queue) -> bool {
 }
 
 fn is_temporary(queue: &admin::Queue) -> bool {
-    queue.exclusive || queue.auto_delete || is_reserved(&queue.name)
+    queue.exclusive || queue.auto_delete || is_reserved(&queue.name) || is_subscription(&queue.name)
 }
 
 /// The factor that the topic has once its moves are complete, if that is known.

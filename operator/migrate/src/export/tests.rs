@@ -186,6 +186,22 @@ fn objects_of_the_cluster_of_clients_and_of_streams_get_no_resource() {
 }
 
 #[test]
+fn subscriptions_of_mqtt_and_stomp_clients_get_no_resource() {
+    let names = [
+        "mqtt-share-g/a",
+        "mqtt-subscription-d7qos1",
+        "stomp-subscription-a",
+    ];
+    let bindings = names.map(|name| to(name, "a"));
+    let output = exported(&Snapshot {
+        queues: Vec::from(names.map(|name| queue(name, json!({})))),
+        exchanges: vec![exchange("amq.topic", json!({ "bindings": bindings }))],
+        ..Snapshot::default()
+    });
+    assert_eq!(output.resources, 0);
+}
+
+#[test]
 fn overrides_replace_and_switch_off_declared_arguments() {
     let fields = json!({
         "arguments": {"x-max-length": 5, "x-message-ttl": 1000},

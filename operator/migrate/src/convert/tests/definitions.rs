@@ -174,3 +174,22 @@ fn a_mirrored_queue_that_would_lose_a_setting_fails_the_conversion() {
 
 const CLASSIC: &str = "classic_queues";
 const QUORUM: &str = "quorum_queues";
+
+#[test]
+fn subscriptions_of_mqtt_and_stomp_clients_become_definitions() {
+    let names = ["mail", "mqtt-subscription-d7qos1", "stomp-subscription-a"];
+    let queues = names.map(|name| json!({"vhost": "/", "name": name, "durable": true}));
+    let bindings = names.map(|name| {
+        json!({"vhost": "/", "source": "amq.topic", "destination": name, "destination_type": "queue"})
+    });
+    let (output, definitions) =
+        with_definitions(&[json!({"queues": queues, "bindings": bindings})]);
+    assert_eq!(each(&output, "/kind"), json!(["Queue", "Exchange"]));
+    let resource = each(&output, "/spec/bindings");
+    assert_eq!(resource[1].as_array().unwrap().len(), 1);
+    assert_eq!(resource[1][0]["destination"]["queue"], "mail");
+    for (index, name) in names[1..].iter().enumerate() {
+        assert_eq!(definitions["queues"][index]["name"], *name);
+        assert_eq!(definitions["bindings"][index]["destination"], *name);
+    }
+}
