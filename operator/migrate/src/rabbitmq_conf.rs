@@ -13,7 +13,7 @@ pub(crate) mod plugins;
 /// A lower limit would leave no room for the next file of the write-ahead log.
 const DISK_FREE_BYTES_MIN: u64 = 128 << 20;
 
-const SAME_VALUE: [(&str, &str); 8] = [
+const SAME_VALUE: [(&str, &str); 9] = [
     (
         "anonymous_login_pass",
         "millrace.amqp.anonymous.login.password",
@@ -21,6 +21,10 @@ const SAME_VALUE: [(&str, &str); 8] = [
     ("anonymous_login_user", "millrace.amqp.anonymous.login.user"),
     ("connection_max", "millrace.amqp.connections.max"),
     ("default_queue_type", "millrace.amqp.default.queue.type"),
+    (
+        "deprecated_features.permit.amqp_address_v1",
+        "millrace.amqp.address.v1",
+    ),
     ("frame_max", "millrace.amqp.frame.max.bytes"),
     ("handshake_timeout", "millrace.amqp.handshake.timeout.ms"),
     ("heartbeat", "millrace.amqp.heartbeat.s"),

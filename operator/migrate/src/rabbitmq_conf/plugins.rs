@@ -104,7 +104,7 @@ pub(crate) fn meaning(
         return super::meaning(keys, key, value);
     };
     if !enabled.contains(&plugin) {
-        return Ignored("its plugin is not among the enabled plugins");
+        return Ignored("its plugin is not enabled; supply an enabled_plugins that lists it");
     }
     if let Some((_, ours, unlimited)) = SAME_VALUE.iter().find(|(theirs, ..)| *theirs == key) {
         let is_unlimited = value == "infinity" && !unlimited.is_empty();

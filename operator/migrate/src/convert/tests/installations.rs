@@ -642,6 +642,7 @@ fn the_file_of_enabled_plugins_holds_with_and_without_a_configuration() {
     let both = spec(&[conf.clone(), list]);
     assert_eq!(both["config"]["millrace.mqtt.vhost"], "iot");
     assert_eq!(both["listeners"]["mqtt"]["port"], 1883);
-    assert!(left_out(&converted(&[conf])).contains("mqtt.vhost: its plugin is not"));
+    let advice = "mqtt.vhost: its plugin is not enabled; supply an enabled_plugins";
+    assert!(left_out(&converted(&[conf])).contains(advice));
     assert!(refusal(&[file("enabled_plugins", "[rabbitmq_mqtt")]).contains("one list of names"));
 }

@@ -18,6 +18,10 @@ fn a_key_is_obeyed_named_or_refused() {
     for (lines, expected) in [
         ("mqtt.vhost=iot", "mqtt.vhost=iot"),
         (
+            "deprecated_features.permit.amqp_address_v1=true",
+            "amqp.address.v1=true",
+        ),
+        (
             "mqtt.max_session_expiry_interval_seconds=infinity",
             "mqtt.session.expiry.max.s=4294967295",
         ),
