@@ -76,6 +76,17 @@ struct Connection {
     protocol: String,
 }
 
+impl Connection {
+    /// MQTT has no connection name, so the client id takes its place.
+    fn with_client_id(mut self) -> Self {
+        if self.client_name.is_none() && self.protocol.contains("MQTT") {
+            let id = self.client_properties["client_id"].as_str();
+            self.client_name = id.map(str::to_owned);
+        }
+        self
+    }
+}
+
 pub(crate) async fn run(args: Args) -> Result<()> {
     let (management, format) = (args.management.open(&args.target), args.target.output);
     match args.verb {
@@ -180,7 +191,8 @@ impl Filter {
         {
             note_missing(&cell(&node["name"]));
         }
-        Ok(all?.into_iter().filter(|one| self.matches(one)).collect())
+        let named = all?.into_iter().map(Connection::with_client_id);
+        Ok(named.filter(|one| self.matches(one)).collect())
     }
 
     fn matches(&self, one: &Connection) -> bool {
@@ -229,4 +241,30 @@ fn summary(connections: &[Connection]) -> Table<8> {
         ]);
     }
     table
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_client_id_selects_only_mqtt_connections() {
+        let filter = Filter {
+            name: Some("d7".to_owned()),
+            ..Filter::default()
+        };
+        for (protocol, is_selected) in [
+            ("MQTT 5-0", true),
+            ("Web MQTT 3-1-1", true),
+            ("AMQP 0-9-1", false),
+        ] {
+            let listed = json!({
+                "name": "a -> b", "user_provided_name": null, "user": "u", "vhost": "/", "node": "n",
+                "state": "running", "channels": 0, "connected_at": 0, "protocol": protocol,
+                "client_properties": {"client_id": "d7"},
+            });
+            let one: Connection = serde_json::from_value(listed).unwrap();
+            assert_eq!(filter.matches(&one.with_client_id()), is_selected);
+        }
+    }
 }
