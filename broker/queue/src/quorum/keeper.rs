@@ -33,6 +33,8 @@ mod tests;
 /// A broker that does not answer for this long has lost its consumers; a shorter silence is a hiccup
 /// of the network, after which they go on.
 const GONE_AFTER: Duration = Duration::from_secs(10);
+/// Until a broker that is gone and stays silent is proposed as gone again.
+const GONE_AGAIN: Duration = Duration::from_secs(3_600);
 /// Until what the shard did not carry out is tried again, if nothing happens before.
 const AGAIN: Duration = Duration::from_millis(200);
 /// Dead letters of one command.
@@ -235,7 +237,10 @@ impl Keeper {
                 // Before the next tick, because ticks may fall due without a pause.
                 let gone = gone(&mut silent, &alive.borrow_and_update());
                 for broker in gone {
-                    self.propose(&Command::Gone { broker }).await;
+                    // A busy leader refuses proposals while its lease has run out, and goes on leading.
+                    let has_left = self.propose(&Command::Gone { broker }).await;
+                    let pause = if has_left { GONE_AGAIN } else { AGAIN };
+                    silent.insert(broker, now() + pause);
                 }
                 if ticked {
                     continue;
@@ -458,7 +463,7 @@ fn declare(queue: &Queue, image: &Image, policies: &Policies) -> Command {
     }
 }
 
-/// Brokers whose silence has lasted; each is named once per silence.
+/// Brokers whose silence has lasted until their time in `silent`.
 fn gone(silent: &mut BTreeMap<BrokerId, Instant>, alive: &Alive) -> Vec<BrokerId> {
     let now = now();
     silent.retain(|broker, _| !alive.is_alive(*broker));
@@ -467,14 +472,9 @@ fn gone(silent: &mut BTreeMap<BrokerId, Instant>, alive: &Alive) -> Vec<BrokerId
             silent.entry(*broker).or_insert(now + GONE_AFTER);
         }
     }
-    let due: Vec<BrokerId> = silent
+    silent
         .iter()
         .filter(|(_, due)| **due <= now)
         .map(|(broker, _)| *broker)
-        .collect();
-    for broker in &due {
-        // Far away rather than removed: it stays silent, and is named again only much later.
-        silent.insert(*broker, now + Duration::from_secs(3_600));
-    }
-    due
+        .collect()
 }

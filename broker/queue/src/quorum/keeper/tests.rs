@@ -95,6 +95,79 @@ fn who_does_not_lead_any_more_waits_for_no_silent_broker() {
     process::simulate(|_| 0, main);
 }
 
+/// Runs the keeper of a shard whose broker 2 is silent.
+async fn beside_a_silent_broker() -> (Arc<Outlook>, Member, impl Sized) {
+    let (keeper, member) = keeper().await;
+    let outlook = keeper.outlook.clone();
+    let (new_images, images) = watch::channel(Arc::default());
+    let peers = BTreeMap::from([(BrokerId(2), false)]);
+    let (new_alive, alive) = watch::channel(Alive { peers });
+    process::adopt(keeper.run(images, alive));
+    (outlook, member, (new_images, new_alive))
+}
+
+const GONE: Command = Command::Gone {
+    broker: BrokerId(2),
+};
+
+#[test]
+fn a_silent_broker_is_proposed_as_gone_until_the_shard_has_applied_it() {
+    let main = || async {
+        let (_, mut member, _senders) = beside_a_silent_broker().await;
+        let refused = || Err(raft::ProposeError::NotLeader { hint: None });
+        for (at, outcome) in [
+            (GONE_AFTER, refused()),
+            (GONE_AFTER + AGAIN, Ok(vec![Bytes::new()])),
+            (GONE_AFTER + AGAIN + GONE_AGAIN, refused()),
+        ] {
+            let (commands, proposers) = member.proposals.next(1).await.unwrap();
+            assert_eq!((commands, process::elapsed()), (vec![GONE.encode()], at));
+            proposers.answer(outcome);
+        }
+    };
+    process::simulate(|_| 0, main);
+}
+
+#[test]
+fn a_silent_broker_is_proposed_as_gone_between_ticks() {
+    let main = || async {
+        let (outlook, mut member, _senders) = beside_a_silent_broker().await;
+        outlook.set_deadline(0);
+        loop {
+            let (commands, proposers) = member.proposals.next(1).await.unwrap();
+            if commands == [GONE.encode()] {
+                break;
+            }
+            assert!(process::elapsed() < 2 * GONE_AFTER);
+            sleep(GONE_AFTER / 10).await;
+            proposers.answer(Ok(vec![Bytes::new()]));
+        }
+    };
+    process::simulate(|_| 0, main);
+}
+
+#[test]
+fn commands_share_an_entry_once_the_level_is_applied() {
+    let main = || async {
+        let (keeper, mut member) = keeper().await;
+        let commands = [
+            Command::Adopt { level: 9 },
+            Command::Remove { queue: 1 },
+            Command::Remove { queue: 2 },
+        ];
+        let applying = async {
+            for expected in [&commands[..1], &commands[1..]] {
+                let (entry, proposers) = member.proposals.next(8).await.unwrap();
+                assert_eq!(entry, Vec::from_iter(expected.iter().map(Command::encode)));
+                proposers.answer(Ok(vec![Bytes::new(); entry.len()]));
+            }
+        };
+        let (carried_out, ()) = tokio::join!(propose_all(&keeper.group, &commands), applying);
+        assert!(carried_out);
+    };
+    process::simulate(|_| 0, main);
+}
+
 #[test]
 fn a_shard_adopts_the_level_before_a_batch_declares_its_queue() {
     let image = Image {
