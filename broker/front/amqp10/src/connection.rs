@@ -33,6 +33,9 @@ use crate::context::Context;
 use crate::session::{Finished, Session};
 use crate::{Config, handshake};
 
+/// The interval of the empty frames that look for a client that has gone.
+const PROBE_INTERVAL: Duration = Duration::from_secs(2);
+
 struct Connection {
     socket: Socket,
     cx: Context,
@@ -308,7 +311,11 @@ impl Connection {
     }
 
     fn heartbeat_at(&self) -> Option<Instant> {
-        let interval = Duration::from_millis((self.cx.negotiated.idle_timeout_ms / 2).into());
+        let mut interval = Duration::from_millis((self.cx.negotiated.idle_timeout_ms / 2).into());
+        // Only a write shows the end of a socket that is not read. Other consumers may need its deliveries to end an alarm.
+        if interval.is_zero() && self.pause == Some(Pause::Overdraft) && self.cx.consumers > 0 {
+            interval = PROBE_INTERVAL;
+        }
         (!interval.is_zero() && self.cx.out.is_empty()).then(|| self.sent_at + interval)
     }
 

@@ -41,6 +41,19 @@ pub(crate) fn is_denial(refusal: &Refusal) -> bool {
 }
 
 pub(crate) fn error(refusal: &Refusal) -> Error {
+    match refusal {
+        Refusal::Publish(publish::Error::Check(check)) if check.is_unsure => {
+            return Condition::InternalError.because(format!(
+                "{check}; this broker may not know the schema yet, so send the message again"
+            ));
+        }
+        Refusal::NeedsAck(needs) => {
+            return Condition::PreconditionFailed.because(format!(
+                "{needs}; in AMQP 1.0, attach with the sender settle mode unsettled"
+            ));
+        }
+        _ => {}
+    }
     let condition = match refusal.code() {
         _ if matches!(refusal, Refusal::Publish(publish::Error::UserId { .. })) => {
             Condition::UnauthorizedAccess

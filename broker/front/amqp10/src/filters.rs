@@ -34,7 +34,8 @@ impl<'a> Filters<'a> {
             if filters.take_argument(filter).is_none()
                 && let Err(ignored) = filters.expressions.add(filter)
             {
-                tracing::debug!(name = ?name.as_text(), %ignored, "AMQP 1.0 filter is not applied");
+                let reason = ignored.to_string();
+                tracing::warn!(name = ?name.as_text(), ?reason, "an AMQP 1.0 filter is not applied, so its receiver gets more messages");
                 continue;
             }
             filters.applied.push((name, filter));

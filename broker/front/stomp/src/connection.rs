@@ -179,6 +179,9 @@ impl Connection {
         let pause = self.input().await?;
         self.flush()?;
         self.deliver_pending()?;
+        // A blocked client that has gone must not keep the messages that other consumers need to end the shortage.
+        let consumes = !self.subscriptions.is_empty() || self.unacked.len() > 0;
+        self.framed.is_probing = consumes && self.session.is_blocked();
         self.framed.beat_if_due();
         self.framed.write()?;
         self.framed.socket.trim_input();

@@ -4,6 +4,7 @@ use std::borrow::Cow;
 use std::fmt::Display;
 
 use amqp_wire::ReplyCode;
+use broker_vhost::publish;
 use broker_vhost::revocation::Lost;
 use bytes::Bytes;
 use stomp_wire::{Malformed, destination};
@@ -39,8 +40,20 @@ impl Error {
     }
 
     pub(crate) fn of(error: impl Into<broker_vhost::Error>) -> Self {
-        let error = error.into();
-        Self::coded(error.code(), error)
+        let error: broker_vhost::Error = error.into();
+        match &error {
+            broker_vhost::Error::Publish(publish::Error::Check(check)) if check.is_unsure => {
+                let detail = format!(
+                    "{check}; this broker may not know the schema yet, so send the message again"
+                );
+                Self::new("Message refused", detail).fatal()
+            }
+            broker_vhost::Error::NeedsAck(needs) => {
+                let text = format!("{needs}; in STOMP, subscribe with ack:client-individual");
+                Self::coded(error.code(), text)
+            }
+            _ => Self::coded(error.code(), &error),
+        }
     }
 
     pub(crate) fn shutdown() -> Self {

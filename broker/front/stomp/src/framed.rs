@@ -20,10 +20,15 @@ const OUTPUT_BYTES_MAX: usize = 1 << 20;
 /// How long a client has to take the last output.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
 
+/// The interval of the heart-beats that look for a client that has gone.
+const PROBE_INTERVAL: Duration = Duration::from_secs(2);
+
 pub(crate) struct Framed {
     pub(crate) socket: Socket,
     pub(crate) version: Version,
     pub(crate) heart_beats: HeartBeats,
+    /// Heart-beats are sent even if the client wants none. Only a write shows the end of a socket that is not read.
+    pub(crate) is_probing: bool,
     pub(crate) pace: Pace,
     pub(crate) stop: CancellationToken,
     output: BytesMut,
@@ -45,6 +50,7 @@ impl Framed {
             socket,
             version: Version::V10,
             heart_beats: HeartBeats::default(),
+            is_probing: false,
             pace: Pace::new(front),
             stop,
             output: BytesMut::new(),
@@ -140,6 +146,7 @@ impl Framed {
         let after = self
             .heart_beats
             .send_after()
+            .or(self.is_probing.then_some(PROBE_INTERVAL))
             .filter(|_| !self.has_output())?;
         Some(self.sent_at + after)
     }

@@ -16,6 +16,14 @@ const EXCHANGE: &str = "x-exchange";
 const ROUTING_KEY: &str = "x-routing-key";
 /// Headers that the broker writes into the stored properties.
 const STORED: [&str; 3] = [STREAM_OFFSET, "x-stream-partition", "x-delay"];
+const LEDGER_PREFIX: &[u8] = b"millrace-";
+/// The headers of a ledger, each with its annotation. They cannot be application properties, because the bare message never changes.
+const OF_LEDGERS: [(&str, &str); 4] = [
+    ("millrace-intent", "x-millrace-intent"),
+    ("millrace-outcome", "x-millrace-outcome"),
+    ("millrace-reason", "x-millrace-reason"),
+    ("millrace-refused-at", "x-millrace-refused-at"),
+];
 
 /// The facts that the broker adds to a message, apart from its address. Most messages have none.
 pub(super) struct History {
@@ -32,7 +40,9 @@ pub(super) struct Names<'a>(BTreeSet<&'a str>);
 impl History {
     #[inline]
     pub(super) fn of(message: &Packed, head: &Head<'_>, occasion: Occasion) -> Self {
-        let has_headers = occasion.is_of_stream || head.is_delayed();
+        let mut parts = head.properties.windows(LEDGER_PREFIX.len());
+        let has_headers =
+            occasion.is_of_stream || head.is_delayed() || parts.any(|part| part == LEDGER_PREFIX);
         let stored = || Properties::parse(Bytes::copy_from_slice(head.properties)).ok();
         Self {
             occasion,
@@ -64,8 +74,9 @@ impl History {
             .as_ref()
             .and_then(|stored| stored.headers.as_ref())
         {
-            for name in STORED {
-                if let Some(field) = headers.get(name).filter(|_| names.add(name)) {
+            let stored = STORED.map(|name| (name, name));
+            for (header, name) in stored.into_iter().chain(OF_LEDGERS) {
+                if let Some(field) = headers.get(header).filter(|_| names.add(name)) {
                     write_field(to.symbol(name), field);
                 }
             }

@@ -80,6 +80,12 @@ fn give_back(cx: &mut Context, receipts: Vec<Receipt>, told: Told<'_>) -> Result
         Told::Modified { annotations, .. } => (Outcome::Requeue, annotations),
     };
     let metrics = &cx.client.front.metrics;
+    if entries.is_empty() && outcome == Outcome::Requeue {
+        // `consumer::settle` would apply `nack-counts`, but this client has said that the delivery did not fail.
+        metrics.messages_requeued.inc_by(receipts.len() as u64);
+        cx.queues.settle(receipts, outcome);
+        return Ok(());
+    }
     if entries.is_empty() {
         consumer::settle(&mut cx.queues, receipts.into_iter(), outcome, metrics);
         return Ok(());
@@ -94,8 +100,8 @@ fn give_back(cx: &mut Context, receipts: Vec<Receipt>, told: Told<'_>) -> Result
         > MODIFIED_BYTES_MAX
     {
         return Err(Condition::ResourceLimitExceeded.because(format!(
- "the annotations of a disposition take more than {MODIFIED_BYTES_MAX} bytes over all its deliveries; settle fewer at once"
- )));
+            "the annotations of a disposition take more than {MODIFIED_BYTES_MAX} bytes over all its deliveries; settle fewer at once"
+        )));
     }
     let retry_at_ms = match entries.get(DELIVERY_TIME) {
         Some(Value::Timestamp(ms)) => Some(ms),
