@@ -3,6 +3,7 @@
 import contextlib
 import itertools
 import socket
+import ssl
 from typing import Any
 
 import packets
@@ -16,10 +17,12 @@ NO_LOCAL, RETAIN_AS_PUBLISHED, RETAINED_IF_NEW, NO_RETAINED = 0x04, 0x08, 0x10, 
 class Client:
     connack: Packet
 
-    def __init__(self, port: int, version: int = 5) -> None:
+    def __init__(self, port: int, version: int = 5, tls: ssl.SSLContext | None = None) -> None:
         self.version = version
         self.socket = socket.create_connection((HOST, port), DEADLINE_S)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        if tls:
+            self.socket = tls.wrap_socket(self.socket, server_hostname=HOST)
         self.input = self.socket.makefile("rb")
         self.ids = itertools.count(1)
         # Packets that arrived while the client waited for another kind.
@@ -143,7 +146,8 @@ class Client:
 
     def disconnect(self, reason: int = 0, **properties: Any) -> None:
         self.send(packets.frame(DISCONNECT, 0, bytes([reason]) + packets.encode_properties(5, properties) if reason or properties else b""))
-        self.socket.shutdown(socket.SHUT_WR)
+        if not isinstance(self.socket, ssl.SSLSocket):
+            self.socket.shutdown(socket.SHUT_WR)
         self.ending()
 
     def drop(self) -> None:

@@ -1,58 +1,97 @@
-"""A cluster that is restored from a backup has the sessions and the retained messages."""
+"""A secured cluster that is restored from a backup, or promoted from a standby, has the sessions, wills and retained messages."""
 
-import contextlib
-import os
-import subprocess
-
-import cluster
+import packets
 import pytest
-from raw import Client
-from targets import HOST, START_DEADLINE_S, eventually
+import secured_cluster
+from packets import PUBCOMP, PUBLISH, PUBREC, PUBREL, Will
+from secured_cluster import NODES, PASSWORD
+from targets import START_DEADLINE_S, eventually
 
 pytestmark = [pytest.mark.only("millrace"), pytest.mark.slow]
-PORTS = {name: port + int(os.environ["PORT_OFFSET"]) + 15 for name, port in {"KAFKA": 9092, "ADMIN": 9644, "PEER": 7644, "MQTT": 1883}.items()}
+DEVICES = [f"d{number}" for number in range(6)]
 
 
-@contextlib.contextmanager
-def broker(folder, name, keys):
-    fixed = {
-        "node.id": 0,
-        "cluster.id": name,
-        "listeners": ",".join(f"{listener}://{HOST}:{port}" for listener, port in PORTS.items()),
-        "controller.quorum.voters": f"0@{HOST}:{PORTS['PEER']}",
-        "log.dirs": folder / name,
-        "millrace.amqp.guest.loopback": "true",
-    }
-    (folder / "broker.properties").write_text("".join(f"{key}={value}\n" for key, value in (fixed | keys).items()))
-    with subprocess.Popen([cluster.binary(), "broker", "--config", folder / "broker.properties"]) as process:
-        try:
-            eventually(lambda: connect("probe"), START_DEADLINE_S).disconnect()
-            yield
-        finally:
-            process.terminate()
+@pytest.fixture
+def store(tmp_path):
+    (tmp_path / "store").mkdir()
+    return (tmp_path / "store").as_uri()
 
 
-def connect(client_id, **options):
-    client = Client(PORTS["MQTT"])
-    assert client.connect(client_id, "guest", "guest", **options) == 0
-    return client
+@pytest.fixture
+def primary(tmp_path, store):
+    keys = {"millrace.object.store.url": store, "millrace.backup.enable": "true", "millrace.backup.interval.ms": 1000}
+    with secured_cluster.running(tmp_path / "primary", keys) as cluster:
+        cluster.add_user("app")
+        yield cluster
 
 
-def test_a_restored_cluster_resumes_a_session_and_has_the_retained_messages(tmp_path):
-    store, lasting = tmp_path / "store", {"clean": False, "session_expiry": 300}
-    store.mkdir()
-    with broker(tmp_path, "first", {"millrace.object.store.url": store.as_uri(), "millrace.backup.enable": "true"}):
-        connect("device", **lasting).subscribe("orders/+", 2).disconnect()
-        publisher = connect("publisher")
-        publisher.publish("orders/1", b"queued", 2)
-        publisher.publish("state/1", b"retained", retain=True)
-        command = [cluster.binary(), "backup", "create", "point", "--wait", "--admin", f"http://{HOST}:{PORTS['ADMIN']}"]
-        subprocess.run(command, check=True, timeout=START_DEADLINE_S)
-    with broker(tmp_path, "restored", {"millrace.restore.url": store.as_uri(), "millrace.restore.backup": "point"}):
-        device = connect("device", **lasting)
-        assert device.connack.session_present
-        queued = device.message()
-        # A session that was rebuilt from its queue's bindings would have QoS 1.
-        assert (queued.payload, queued.qos) == (b"queued", 2)
-        retained = connect("reader").subscribe("state/#").message()
-        assert (retained.payload, retained.retain) == (b"retained", True)
+def interrupt(cluster):
+    """Leaves each device connected, in every step of QoS 2. Returns the ids of its released and its unreceived delivery."""
+    cluster.resume(0, "watcher").subscribe("+/will").disconnect()
+    cluster.resume(1, "collector").subscribe("+/up", 2).disconnect()
+    publisher, ids = cluster.connect(2, "publisher"), {}
+    for number, device in enumerate(DEVICES):
+        client = cluster.resume(number % len(NODES), device, will=Will(f"{device}/will", retain=True)).subscribe(f"{device}/down", 2)
+        publisher.publish(f"{device}/state", device.encode(), retain=True)
+        publisher.publish(f"{device}/down", b"released", 2)
+        released = client.expect(PUBLISH).id
+        client.answer(PUBREC, released)
+        client.expect(PUBREL)
+        publisher.publish(f"{device}/down", b"in flight", 2)
+        ids[device] = released, client.expect(PUBLISH).id
+        client.send(packets.publish(5, f"{device}/up", b"once", 2, 500))
+        client.expect(PUBREC)
+    return ids
+
+
+def resume(cluster, nodes, ids):
+    watcher, wills = cluster.resume(nodes[0], "watcher"), set()
+    while len(wills) < len(DEVICES):
+        wills.add(watcher.message().topic)
+    for number, device in enumerate(DEVICES):
+        client = cluster.resume(nodes[number % len(nodes)], device)
+        assert client.connack.session_present
+        released, resent = client.expect(PUBREL), client.expect(PUBLISH)
+        assert ((released.id, resent.id), resent.payload, resent.qos) == (ids[device], b"in flight", 2)
+        client.answer(PUBCOMP, released.id)
+        client.acknowledge(resent)
+        client.send(packets.publish(5, f"{device}/up", b"once", 2, 500, dup=True))
+        client.expect(PUBREC)
+        assert client.release(500) == 0
+        client.publish(f"{device}/down", b"end", 2)
+        assert client.until(b"end") == []
+    collector = cluster.resume(nodes[0], "collector")
+    collector.publish("last/up", b"end")
+    assert [message.topic for message in collector.until(b"end")] == [f"{device}/up" for device in DEVICES]
+    for node in nodes:
+        reader = cluster.connect(node, "reader")
+        assert reader.subscribe("+/state").payloads(len(DEVICES)) == [device.encode() for device in DEVICES]
+        assert reader.subscribe("+/will").payloads(len(DEVICES)) == [b"gone"] * len(DEVICES)
+
+
+def test_a_restored_cluster_resumes_without_one_of_its_brokers(tmp_path, store, primary):
+    ids = interrupt(primary)
+    primary.admin("PUT", "backups/point", {})
+    eventually(lambda: primary.admin("GET", "backups/point").get("point"), START_DEADLINE_S)
+    primary.kill(*NODES)
+    with secured_cluster.running(tmp_path / "restored", {"millrace.restore.url": store, "millrace.restore.backup": "point"}) as restored:
+        restored.kill(1)
+        resume(restored, (0, 2), ids)
+
+
+@pytest.mark.parametrize("order", ["promote", "fail-over"])
+def test_a_standby_resumes_without_one_of_its_brokers(tmp_path, store, primary, order):
+    keys = {"millrace.restore.url": store, "millrace.restore.follow": "true", "millrace.restore.absence.ms": 3000}
+    with secured_cluster.running(tmp_path / "standby", keys, slot=1) as standby:
+        ids = interrupt(primary)
+        if order == "promote":
+            eventually(lambda: primary.admin("POST", "handover")["phase"] == "final", START_DEADLINE_S)
+            with pytest.raises((OSError, AssertionError)):
+                primary.dial(0).connect("late", "app", PASSWORD)
+        else:
+            primary.admin("PUT", "backups/point", {})
+            eventually(lambda: primary.admin("GET", "backups/point").get("point"), START_DEADLINE_S)
+        primary.kill(*NODES)
+        standby.kill(1)
+        standby.admin("POST", f"standby/{order}")
+        resume(standby, (0, 2), ids)

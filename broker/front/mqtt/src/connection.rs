@@ -33,6 +33,7 @@ use broker_vhost::topology::Client;
 use broker_vhost::tracking::{Control, Tracked};
 use futures::FutureExt as _;
 use mqtt_wire::{Encoder, Packet, Reason};
+use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until, timeout};
 
 use self::aliases::Aliases;
@@ -68,6 +69,8 @@ struct Connection {
     aliases: Aliases,
     pace: Pace,
     revocation: Revocation,
+    /// Shows without a wait that a user, a permission or an ACL has changed.
+    access_changes: watch::Receiver<()>,
     tracked: Tracked,
     /// One and a half times the client's keep alive.
     silence_max: Option<Duration>,

@@ -43,8 +43,8 @@ pub(crate) fn session_queue(client_id: &str) -> String {
     format!("{SESSION_PREFIX}{client_id}qos1")
 }
 
-/// No such queue exists. RabbitMQ has one, so the permissions of a subscriber with QoS 0 name it.
-pub(crate) fn fan_out_permission(client_id: &str) -> String {
+/// The broker declares no such queue. RabbitMQ has one, so the permissions of a subscriber with QoS 0 name it.
+pub(crate) fn qos0_queue(client_id: &str) -> String {
     format!("{SESSION_PREFIX}{client_id}qos0")
 }
 

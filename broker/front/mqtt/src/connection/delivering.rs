@@ -45,8 +45,8 @@ enum Fate {
     /// The client's acknowledgement settles it.
     InFlight,
     Done,
-    /// The client takes only smaller packets.
-    TooLarge,
+    /// It has expired, or the client takes only smaller packets. A ledger would take an acknowledgement for its effect.
+    Dropped,
     /// It waits for room in the window.
     Later,
 }
@@ -97,10 +97,12 @@ impl Connection {
 
     /// Fills the output. Returns whether it has stopped for want of room there.
     pub(super) async fn deliver(&mut self) -> Result<bool, End> {
+        self.confirm_access().await?;
         let mut sent = Sent::default();
         if !self.replays.is_empty() {
             let limit = self.client.front.config.operation_timeout;
             timeout(limit, Box::pin(self.replay(&mut sent))).await?;
+            self.confirm_access().await?;
         }
         if self.replays.is_empty() {
             self.deliver_queued(&mut sent);
@@ -195,7 +197,7 @@ impl Connection {
             }) {
                 Fate::InFlight => {}
                 Fate::Done => queues.acknowledged.push(receipt),
-                Fate::TooLarge => queues.session.settle([receipt], Outcome::Reject),
+                Fate::Dropped => queues.session.settle([receipt], Outcome::Reject),
                 Fate::Later => break,
             }
             queues.pending.pop_front();
@@ -246,7 +248,7 @@ impl Connection {
                 .expires_at_ms
                 .is_some_and(|at_ms| at_ms.saturating_add(EXPIRY_GRACE_MS) <= now_ms)
         {
-            return Fate::Done;
+            return Fate::Dropped;
         }
         let is_marked = options.qos == Qos::ExactlyOnce && self.subscriptions.is_stored;
         let mark = position
@@ -290,7 +292,7 @@ impl Connection {
         let (version, payload) = (self.encoder.version, &message.payload);
         if head.packet_len(version, payload.len()) > self.encoder.packet_bytes_max {
             self.mqtt.metrics.messages_dropped.inc();
-            return Fate::TooLarge;
+            return Fate::Dropped;
         }
         head.write(version, payload.len(), self.output.buffer());
         self.output

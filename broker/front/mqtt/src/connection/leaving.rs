@@ -24,6 +24,9 @@ const STEP_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a connection that ends waits for its last retained messages to be stored. The first of a cluster creates their topic.
 const DEFERRED_TIMEOUT: Duration = Duration::from_secs(8);
 
+/// A connection that takes longer to end after a DISCONNECT has its will discarded first. A takeover would send it.
+const DISCARD_WILL_AFTER: Duration = Duration::from_millis(500);
+
 /// A stopping broker closes about this many connections in a second, and all within [`DRAIN_MAX`].
 const DRAINED_PER_SECOND: u64 = 2_000;
 const DRAIN_MAX: Duration = Duration::from_secs(5);
@@ -61,6 +64,22 @@ impl Connection {
             _ => end,
         };
         self.report(&end);
+        let discards_will = matches!(end, End::Left { sends_will, .. } if !sends_will);
+        let (mqtt, key, connection) = (self.mqtt.clone(), self.key.clone(), self.number);
+        let discarding = async {
+            if discards_will {
+                sleep(DISCARD_WILL_AFTER).await;
+                Box::pin(mqtt.sessions.ask(&key, Command::DiscardWill { connection })).await;
+            }
+            std::future::pending::<()>().await;
+        };
+        tokio::select! {
+            () = Box::pin(self.wind_up(end, stop)) => {}
+            () = discarding => {}
+        }
+    }
+
+    async fn wind_up(mut self: Box<Self>, end: End, stop: &CancellationToken) {
         let _is_released = matches!(
             timeout(DEFERRED_TIMEOUT, Box::pin(self.release_deferred())).await,
             Ok(Ok(()))

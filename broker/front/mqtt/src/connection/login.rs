@@ -109,7 +109,8 @@ pub(super) async fn open(
         encoder: connect.encoder(),
         aliases: Aliases::new(config.topic_aliases_max, connect.topic_aliases_max),
         pace: Pace::new(front),
-        revocation: Revocation::new(&client, access_changes),
+        revocation: Revocation::new(&client, access_changes.clone()),
+        access_changes,
         tracked: tracked::track(&client, &client_id, &connect, (&socket, local)),
         silence_max: (connect.keep_alive_s > 0)
             .then(|| Duration::from_millis(u64::from(connect.keep_alive_s) * 1_500)),

@@ -1,6 +1,7 @@
 //! SUBSCRIBE and UNSUBSCRIBE, and the rights that a subscription needs.
 
 use broker_vhost::access::{Denied, Resource};
+use broker_vhost::{checks, revocation};
 use machine::access::Action;
 use mqtt_wire::topic::Filter;
 use mqtt_wire::{Reason, RetainHandling, Subscribe, Unsubscribe, Violation};
@@ -166,7 +167,28 @@ impl Connection {
             &[Action::Configure, Action::Write, Action::Read],
         )
         .map_err(violation)?;
+        self.check_acknowledges(&subscription)?;
         Ok(subscription)
+    }
+
+    /// A ledger records acknowledgements, and a subscription with QoS 0 has none.
+    fn check_acknowledges(&self, subscription: &Subscription) -> Result<(), Violation> {
+        if subscription.qos > 0 || self.subscriptions.source(subscription) == Source::FanOut {
+            return Ok(());
+        }
+        let name = match &subscription.group {
+            Some(group) => names::group_queue(group, &subscription.filter),
+            None => names::session_queue(&self.client_id),
+        };
+        match self.client.vhost().queues.get(&*name) {
+            Some(queue) if checks::check_acknowledges(&self.client.front, queue, true).is_err() => {
+                let text = format!(
+                    "queue '{name}' has a ledger, which records acknowledgements; subscribe with QoS 1 or 2"
+                );
+                Err(Violation::new(Reason::IMPLEMENTATION_SPECIFIC_ERROR, text))
+            }
+            _ => Ok(()),
+        }
     }
 
     /// The rights that RabbitMQ asks for, also where no queue or binding has to be made.
@@ -176,7 +198,7 @@ impl Connection {
         on_queue: &[Action],
     ) -> Result<(), Denied> {
         let queue = match (self.subscriptions.source(subscription), &subscription.group) {
-            (Source::FanOut, _) => names::fan_out_permission(&self.client_id),
+            (Source::FanOut, _) => names::qos0_queue(&self.client_id),
             (_, Some(group)) => names::group_queue(group, &subscription.filter),
             (_, None) => names::session_queue(&self.client_id),
         };
@@ -206,8 +228,24 @@ impl Connection {
             .map_err(violation)
     }
 
+    /// The connection may have lost its rights while it awaited a coordinator.
+    pub(super) async fn confirm_access(&mut self) -> Result<(), End> {
+        if self.revocation.is_watched() {
+            self.revocation.check(&self.client).await?;
+        }
+        match self.access_changes.has_changed() {
+            Ok(true) => self.review_access(),
+            _ => Ok(()),
+        }
+    }
+
     /// A user, a permission or an ACL has changed.
     pub(super) fn review_access(&mut self) -> Result<(), End> {
+        self.access_changes.mark_unchanged();
+        if revocation::is_vhost_deleted(&self.client) {
+            let text = format!("vhost '{}' is deleted", self.client.vhost);
+            return Err(End::refused(Reason::ADMINISTRATIVE_ACTION, text));
+        }
         self.revocation.review(&self.client)?;
         Ok(self.check_subscriptions()?)
     }

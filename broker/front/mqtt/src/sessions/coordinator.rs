@@ -5,22 +5,21 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use broker_coordinator::runtime::{Machine, Step, Ticket, Unreadable};
+use broker_metadata::Freshness;
 use broker_peer::Mesh;
 use model::batch::Record;
 use model::batch::txn::Producer;
 use tokio::sync::oneshot;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep};
+use tokio_util::sync::CancellationToken;
 
 use super::state::{Command, Registration, Reply};
 use super::table::{Effect, Limits, Table};
-use super::will::Wills;
+use super::will::{HandOver, Wills};
 use crate::remote::Question;
 use crate::scope::may_exist;
 
 const EVICTION_RETRY_INTERVAL: Duration = Duration::from_secs(1);
-
-/// The longest time for which a CONNECT waits for the will of its former connection.
-const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Steps of the table whose records may share an append.
 const SWEEP_STEPS_MAX: usize = 4;
@@ -47,7 +46,10 @@ pub(super) struct Coordinator {
 #[derive(Default)]
 struct Departure {
     wills: usize,
-    replies: Vec<(Ticket, Reply)>,
+    /// The reply to the last CONNECT. An earlier one has lost the session.
+    reply: Option<(Ticket, Reply)>,
+    /// Cancelled at the first CONNECT.
+    awaited: CancellationToken,
 }
 
 /// The pause between two steps of a long run of expiries.
@@ -91,7 +93,12 @@ impl Machine for Coordinator {
             .get_mut(key)
             .filter(|_| matches!(reply, Reply::Connected(_)))
         {
-            Some(departure) => departure.replies.push((ticket, reply)),
+            Some(departure) => {
+                departure.awaited.cancel();
+                if let Some((earlier, _)) = departure.reply.replace((ticket, reply)) {
+                    step.reply(earlier, Reply::Fenced);
+                }
+            }
             None => step.reply(ticket, reply),
         }
     }
@@ -114,15 +121,15 @@ impl Machine for Coordinator {
     }
 
     fn sweep(&mut self, step: &mut Step<Self>) {
+        // A stale image may lack the return of a broker, and would end the sessions of its new connections.
+        let is_current = self.settings.metadata.freshness(Instant::now()) == Freshness::Current;
         let image = step.image();
         self.table.is_held = image.is_restore_held();
         self.table
             .drop_scopes(|scope| may_exist(&self.settings.metadata, scope));
+        let serves = |registration: Registration| registration.serves(&image);
         for _ in 0..SWEEP_STEPS_MAX {
-            if !self
-                .table
-                .drop_owners(|registration| registration.serves(&image), step.now_ms())
-            {
+            if !is_current || !self.table.drop_owners(serves, step.now_ms()) {
                 break;
             }
         }
@@ -136,10 +143,10 @@ impl Coordinator {
             return;
         };
         departure.wills -= 1;
-        if departure.wills == 0 {
-            for (ticket, reply) in self.departures.remove(key).unwrap_or_default().replies {
-                step.reply(ticket, reply);
-            }
+        if departure.wills == 0
+            && let Some((ticket, reply)) = self.departures.remove(key).and_then(|of| of.reply)
+        {
+            step.reply(ticket, reply);
         }
     }
 
@@ -154,13 +161,18 @@ impl Coordinator {
                 } => {
                     let wills = self.settings.wills.clone();
                     let (unsent, handed_over) = oneshot::channel();
-                    self.departures.entry(key.clone()).or_default().wills += 1;
+                    let departure = self.departures.entry(key.clone()).or_default();
+                    departure.wills += 1;
+                    let hand_over = HandOver {
+                        unsent,
+                        awaited: departure.awaited.clone(),
+                    };
                     step.after_commit(key.clone(), async move {
-                        let _in_time = timeout(HAND_OVER_TIMEOUT, handed_over).await.is_ok();
+                        let _is_dropped = handed_over.await.is_err();
                         Some(Command::WillHandedOver)
                     });
                     step.after_commit(key.clone(), async move {
-                        Box::pin(wills.send(&key, will, unsent)).await;
+                        Box::pin(wills.send(&key, will, hand_over)).await;
                         Some(Command::WillSent { connection })
                     });
                 }

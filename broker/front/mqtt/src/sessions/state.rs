@@ -87,6 +87,10 @@ pub(crate) enum Command {
         #[serde(rename = "flights")]
         in_flight: Option<InFlight>,
     },
+    /// The client has sent DISCONNECT, and its connection has not ended yet.
+    DiscardWill {
+        connection: u64,
+    },
     /// The CONNECT has failed. A session that it has resumed is as it was before.
     Withdraw {
         connection: u64,

@@ -211,6 +211,12 @@ impl Table {
                 table.disconnect(key, session, now_ms);
                 Reply::Done
             }),
+            Command::DiscardWill { connection } => {
+                self.with_owned(key, connection, |table, session| {
+                    table.set(WILL, key, &mut session.will, Part::default());
+                    Reply::Done
+                })
+            }
             Command::Withdraw { connection } => {
                 self.with_owned(key, connection, |table, session| {
                     table.withdraw(key, session, now_ms);

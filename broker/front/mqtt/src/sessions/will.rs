@@ -18,6 +18,7 @@ use mqtt_wire::Qos;
 use prometheus_client::metrics::counter::Counter;
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep};
+use tokio_util::sync::CancellationToken;
 
 use super::state::{Will, split};
 use crate::message::Message;
@@ -27,6 +28,17 @@ use model::TopicId;
 
 /// The pause between attempts while this broker is cut off from the metadata.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
+
+/// How long a CONNECT waits for its former will to be retained. The will is then only routed.
+const RETAIN_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Orders a will before the next connection of its client.
+pub(super) struct HandOver {
+    /// Dropped when the will is on its way, or is refused.
+    pub(super) unsent: oneshot::Sender<()>,
+    /// Cancelled when a CONNECT waits for the will.
+    pub(super) awaited: CancellationToken,
+}
 
 #[derive(Clone)]
 pub(crate) struct Wills {
@@ -90,10 +102,10 @@ impl Wills {
         will
     }
 
-    /// Returns when the queues have answered, or when the will can never be sent. `unsent` is dropped when the will is on its way.
-    pub(super) async fn send(&self, key: &str, will: Will, unsent: oneshot::Sender<()>) {
+    /// Returns when the queues have answered, or when the will can never be sent.
+    pub(super) async fn send(&self, key: &str, will: Will, hand_over: HandOver) {
         let (scope, client_id) = split(key);
-        match self.publish(scope, client_id, &will, unsent).await {
+        match self.publish(scope, client_id, &will, hand_over).await {
             Ok(()) => {
                 self.sent.inc();
             }
@@ -136,12 +148,32 @@ impl Wills {
         )
     }
 
+    /// A write that went on after the client's next CONNACK could replace the client's newer retained message.
+    async fn retain(
+        &self,
+        scope: &str,
+        message: &Message,
+        awaited: &CancellationToken,
+    ) -> Result<(), String> {
+        let scope: Arc<str> = scope.into();
+        let overdue = async {
+            awaited.cancelled().await;
+            sleep(RETAIN_TIMEOUT).await;
+        };
+        tokio::select! {
+            refusals = self.retained.write(&scope, [message]) => {
+                refusals.into_iter().flatten().next().map_or(Ok(()), |full| Err(full.to_string()))
+            }
+            () = overdue => Err("the retained messages are not available, and the client is back".to_owned()),
+        }
+    }
+
     async fn publish(
         &self,
         scope: &str,
         client_id: &str,
         will: &Will,
-        unsent: oneshot::Sender<()>,
+        hand_over: HandOver,
     ) -> Result<(), String> {
         let front = &self.front;
         while !front.security.is_current().await {
@@ -170,13 +202,7 @@ impl Wills {
                 Err(broker_vhost::Error::Outage(Outage::CutOff)) => sleep(RETRY_INTERVAL).await,
                 Err(error) => return Err(error.to_string()),
                 Ok(_) if std::mem::take(&mut is_unretained) => {
-                    for error in self
-                        .retained
-                        .write(&scope.into(), [&message])
-                        .await
-                        .into_iter()
-                        .flatten()
-                    {
+                    if let Err(error) = self.retain(scope, &message, &hand_over.awaited).await {
                         tracing::warn!(?scope, ?client_id, %error, "the will of an MQTT client is sent but not retained");
                     }
                 }
@@ -188,7 +214,7 @@ impl Wills {
         publisher.send(&client, &mut session, channel, Some(1), routed);
         publisher.flush(&client);
         session.flush();
-        drop(unsent);
+        drop(hand_over.unsent);
         loop {
             for event in events.recv().await {
                 if let Event::Confirmed { confirms, .. } = event {

@@ -170,6 +170,21 @@ fn a_session_survives_its_coordinator_until_it_expires() {
 }
 
 #[test]
+fn a_takeover_does_not_send_a_discarded_will() {
+    let mut scene = Scene::new(LIMITS);
+    scene.run(connect(1, 10, Some(0)));
+    scene.run(Command::DiscardWill { connection: 1 });
+    scene.fail_over();
+    scene.run(with(connect(2, 10, Some(0)), false, true));
+    assert_eq!(
+        scene.run(Command::DiscardWill { connection: 1 }),
+        Reply::Fenced
+    );
+    scene.run(disconnect(2, 10, true));
+    assert_eq!(scene.wills, [2]);
+}
+
+#[test]
 fn a_takeover_fences_the_former_owner_and_sends_its_will() {
     let mut scene = Scene::new(LIMITS);
     scene.run(connect(1, 10, Some(0)));

@@ -1,0 +1,347 @@
+"""A secured cluster on which two things go wrong at once."""
+
+import collections
+import concurrent.futures
+import contextlib
+import itertools
+import json
+import shutil
+import signal
+import threading
+import urllib.parse
+
+import packets
+import pytest
+import secured_cluster
+from packets import DISCONNECT, PUBACK, PUBCOMP, PUBLISH, PUBREC, PUBREL, Will
+from secured_cluster import NODES, PASSWORD, RETAINED, SESSIONS
+from targets import START_DEADLINE_S, eventually, fresh
+
+pytestmark = [pytest.mark.only("millrace"), pytest.mark.slow]
+ONE_COORDINATOR = {"millrace.mqtt.state.topic.partitions": 1}
+IMPLEMENTATION_SPECIFIC_ERROR, NOT_AUTHORIZED, ADMINISTRATIVE_ACTION, PAYLOAD_FORMAT_INVALID = 0x83, 0x87, 0x98, 0x99
+
+
+@contextlib.contextmanager
+def started(tmp_path_factory, keys):
+    with secured_cluster.running(tmp_path_factory.mktemp("failures") / "main", keys) as cluster:
+        cluster.add_user("app")
+        cluster.connect(0, "first").publish("first", retain=True)
+        yield cluster
+
+
+@contextlib.contextmanager
+def killed(cluster, *nodes):
+    cluster.kill(*nodes)
+    try:
+        yield
+    finally:
+        cluster.start(*nodes)
+
+
+def other_than(*nodes):
+    return min(set(NODES) - set(nodes))
+
+
+def payloads(messages):
+    return [message.payload for message in messages if message.kind == PUBLISH]
+
+
+class TestWithoutACoordinator:
+    """The internal topics have one replica each, so a coordinator stays away until its broker returns."""
+
+    @pytest.fixture(scope="class")
+    @classmethod
+    def cluster(cls, tmp_path_factory):
+        with started(tmp_path_factory, ONE_COORDINATOR | {"millrace.mqtt.state.topic.replication.factor": 1}) as cluster:
+            assert cluster.leader(SESSIONS) != cluster.leader(RETAINED)
+            yield cluster
+
+    @pytest.mark.parametrize("loss", ["user", "permissions"])
+    def test_a_revoked_user_gets_no_later_message_and_sends_no_will(self, cluster, topic, loss):
+        victim, user = cluster.leader(SESSIONS), fresh("u")
+        node = other_than(victim)
+        cluster.add_user(user)
+        devices = [cluster.resume(node, fresh("c"), user=user, will=Will(f"{topic}/will")).subscribe(topic, 2) for _ in range(12)]
+        publisher = cluster.connect(node, fresh("c")).subscribe(f"{topic}/will")
+        with killed(cluster, victim):
+            # Each connection now waits to save the packet id of this message.
+            publisher.publish(topic, b"before", 2)
+            cluster.api("DELETE", f"users/{user}" if loss == "user" else f"permissions/%2F/{user}")
+            publisher.publish(topic, b"after", 2)
+        for device in devices:
+            reason = device.ending()
+            assert b"after" not in payloads(device.unread)
+            assert reason in (NOT_AUTHORIZED, ADMINISTRATIVE_ACTION, None)
+        cluster.connect(node, fresh("c"), will=Will(f"{topic}/will", b"end")).drop()
+        assert publisher.until(b"end") == []
+
+    @pytest.mark.parametrize("coordinator", [SESSIONS, RETAINED])
+    def test_a_new_virtual_host_of_the_same_name_inherits_nothing(self, cluster, topic, name, coordinator):
+        victim, vhost, user = cluster.leader(coordinator), fresh("v"), fresh("u")
+        node, login = other_than(victim), f"{vhost}:{user}"
+        cluster.api("PUT", f"vhosts/{vhost}", {})
+        cluster.add_user(user, vhost)
+        device = cluster.resume(node, name, user=login, will=Will(f"{topic}/will", retain=True)).subscribe(f"{topic}/down", 2)
+        device.publish(f"{topic}/state", retain=True)
+        with killed(cluster, victim):
+            cluster.api("DELETE", f"vhosts/{vhost}")
+            assert device.ending() == ADMINISTRATIVE_ACTION
+            cluster.api("PUT", f"vhosts/{vhost}", {})
+            cluster.add_user(user, vhost)
+        device = cluster.resume(node, name, user=login)
+        assert not device.connack.session_present
+        device.subscribe(f"{topic}/#").publish(f"{topic}/last", b"end")
+        assert device.until(b"end") == []
+
+    @pytest.mark.parametrize("coordinator", [SESSIONS, RETAINED])
+    def test_a_takeover_after_a_disconnect_sends_no_will(self, cluster, topic, name, coordinator):
+        """The former connection ends slowly, because it waits to store its last message or to report its end."""
+        victim = cluster.leader(coordinator)
+        node = other_than(victim)
+        watcher, former = cluster.connect(node, fresh("c")).subscribe(topic), cluster.resume(node, name, will=Will(topic))
+        with killed(cluster, victim):
+            former.send(packets.publish(5, f"{topic}/state", b"asleep", retain=True) + packets.frame(DISCONNECT))
+            device = cluster.dial(other_than(victim, node))
+            device.send(packets.connect(5, name, "app", PASSWORD, clean=False, session_expiry=3600))
+            if coordinator == RETAINED:
+                assert device.expect(packets.CONNACK).reason == 0
+        if coordinator == SESSIONS:
+            device.expect(packets.CONNACK)
+        cluster.resume(node, name).publish(topic, b"end")
+        assert watcher.until(b"end") == []
+
+    def test_a_will_that_cannot_be_retained_does_not_follow_its_clients_next_message(self, cluster, topic, name):
+        victim = cluster.leader(RETAINED)
+        node = other_than(victim)
+        watcher, former = cluster.connect(node, fresh("c")).subscribe(topic), cluster.resume(node, name, will=Will(topic, retain=True))
+        with killed(cluster, victim):
+            former.drop()
+            # Both wait for the will. The clean start of the one that loses must not delete the queue of the other.
+            rivals = [cluster.dial(node), cluster.dial(other_than(victim, node))]
+            for rival in rivals:
+                rival.send(packets.connect(5, name, "app", PASSWORD, session_expiry=3600))
+            (device,) = [rival for rival in rivals if rival.expect(packets.CONNACK).reason == 0]
+            device.publish(topic, b"back")
+            assert watcher.payloads(2) == [b"gone", b"back"]
+            device.send(packets.publish(5, topic, b"online", 1, 99, retain=True))
+        assert watcher.until(b"online") == []
+        assert cluster.connect(node, fresh("c")).subscribe(topic).message().payload == b"online"
+
+
+class Device:
+    """Sends numbers to its own lasting session with QoS 2, and follows the standard over lost connections."""
+
+    WINDOW = 20
+
+    def __init__(self, cluster, node):
+        self.cluster, self.node, self.name = cluster, node, fresh("c")
+        self.sent, self.received = collections.Counter(), collections.Counter()
+        # By packet id: the number that awaits its PUBREC, or None while the PUBCOMP is awaited.
+        self.unfinished = {}
+        self.unreleased = set()
+        self.is_stopping = threading.Event()
+        self.resume().subscribe(self.name, 2).disconnect()
+
+    def resume(self):
+        def attempt():
+            node, self.node = self.node, (self.node + 1) % len(NODES)
+            client = self.cluster.dial(node)
+            will = Will(f"wills/{self.name}", properties={"will_delay": 600})
+            assert client.connect(self.name, "app", PASSWORD, clean=False, session_expiry=3600, will=will) == 0
+            self.node = node
+            return client
+
+        return eventually(attempt, START_DEADLINE_S)
+
+    def run(self):
+        while not self.is_done():
+            client = self.resume()
+            assert client.connack.session_present
+            try:
+                self.converse(client)
+            except TimeoutError:
+                raise
+            except (OSError, ValueError):
+                continue
+            finally:
+                client.drop()
+
+    def is_done(self):
+        return self.is_stopping.is_set() and not self.unfinished and not self.unreleased and len(self.received) == len(self.sent)
+
+    def publish(self, client, id, dup):
+        self.sent[self.unfinished[id]] += 1
+        client.send(packets.publish(5, self.name, b"%d" % self.unfinished[id], 2, id, dup=dup))
+
+    def converse(self, client):
+        for id, number in self.unfinished.items():
+            if number is None:
+                client.answer(PUBREL, id)
+            else:
+                self.publish(client, id, True)
+        while not self.is_done():
+            while not self.is_stopping.is_set() and len(self.sent) - len(self.received) < self.WINDOW:
+                id = next(id for id in itertools.count(1) if id not in self.unfinished)
+                self.unfinished[id] = len(self.sent)
+                self.publish(client, id, False)
+            packet = client.read()
+            if packet is None or packet.kind == DISCONNECT:
+                return
+            self.take(client, packet)
+
+    def take(self, client, packet):
+        if packet.kind == PUBLISH:
+            if packet.id not in self.unreleased:
+                self.unreleased.add(packet.id)
+                self.received[int(packet.payload)] += 1
+            client.answer(PUBREC, packet.id)
+        elif packet.kind == PUBREL:
+            self.unreleased.discard(packet.id)
+            client.answer(PUBCOMP, packet.id)
+        elif packet.kind == PUBREC and packet.reason >= 0x80:
+            self.publish(client, packet.id, False)
+        elif packet.kind == PUBREC:
+            self.unfinished[packet.id] = None
+            client.answer(PUBREL, packet.id)
+        elif packet.kind == PUBCOMP:
+            del self.unfinished[packet.id]
+
+
+@contextlib.contextmanager
+def traffic(cluster):
+    """Yields a function that waits until each device has made progress. Only a message that was sent again may arrive again."""
+    devices = [Device(cluster, node) for node in NODES * 2]
+
+    def await_progress():
+        for device, run in zip(devices, runs, strict=True):
+            goal = len(device.received) + 3 * Device.WINDOW
+            eventually(lambda: run.done() or len(device.received) > goal, START_DEADLINE_S)  # noqa: B023
+            assert not run.done(), run.result()
+
+    with concurrent.futures.ThreadPoolExecutor(len(devices)) as pool:
+        runs = [pool.submit(device.run) for device in devices]
+        try:
+            await_progress()
+            yield await_progress
+        finally:
+            for device in devices:
+                device.is_stopping.set()
+    for device, run in zip(devices, runs, strict=True):
+        run.result()
+        assert device.received - device.sent == {}
+
+
+def event(number, source="shop"):
+    return json.dumps({"contractVersion": 1, "id": str(number), "source": source, "type": "paid", "data": {"schemaVersion": 1}}).encode()
+
+
+class TestReplicated:
+    @pytest.fixture(scope="class")
+    @classmethod
+    def cluster(cls, tmp_path_factory):
+        with started(tmp_path_factory, ONE_COORDINATOR) as cluster:
+            yield cluster
+
+    def test_qos_2_outlives_the_coordinator_and_the_owner_together(self, cluster):
+        with traffic(cluster) as await_progress:
+            for step in (1, 2, 1):
+                coordinator = cluster.leader(SESSIONS)
+                victims = coordinator, (coordinator + step) % len(NODES)
+                cluster.kill(*victims)
+                cluster.start(*victims)
+                await_progress()
+
+    def test_qos_2_outlives_a_frozen_coordinator_and_a_killed_broker(self, cluster):
+        with traffic(cluster) as await_progress:
+            frozen = cluster.leader(SESSIONS)
+            victim = other_than(frozen)
+            cluster.processes[frozen].send_signal(signal.SIGSTOP)
+            try:
+                cluster.kill(victim)
+                cluster.start(victim)
+                eventually(lambda: cluster.leader(SESSIONS, victim) != frozen, START_DEADLINE_S)
+            finally:
+                cluster.processes[frozen].send_signal(signal.SIGCONT)
+            await_progress()
+
+    def test_a_rolling_restart_loses_nothing_and_sends_no_delayed_will(self, cluster, name):
+        cluster.resume(0, name).subscribe("wills/+").disconnect()
+        with traffic(cluster) as await_progress:
+            for node in NODES:
+                cluster.stop(node)
+                await_progress()
+                cluster.start(node)
+                await_progress()
+        watcher = cluster.resume(0, name)
+        watcher.publish("wills/last", b"end")
+        assert watcher.until(b"end") == []
+
+    def test_subscribers_and_wills_go_on_during_a_disk_alarm_and_the_death_of_a_broker(self, cluster, topic, name):
+        key, disk = "millrace.disk.free.limit.bytes", shutil.disk_usage(cluster.folder)
+        cluster.resume(0, name).subscribe(f"{topic}/#", 2).disconnect()
+        publisher = cluster.connect(0, fresh("c"))
+        publisher.publish(f"{topic}/state", b"queued", 2, retain=True)
+        cluster.connect(1, fresh("c"), will=Will(f"{topic}/will", retain=True))
+        cluster.stop(2)
+        cluster.keys[key] = (disk.free + disk.total) // 2
+        cluster.start(2)
+        del cluster.keys[key]
+        try:
+            eventually(lambda: any(node["disk_free_alarm"] for node in cluster.api("GET", "nodes")))
+            port = publisher.socket.getsockname()[1]
+
+            def is_blocked():
+                publisher.publish(fresh("t"), qos=0)
+                return [one for one in cluster.api("GET", "connections") if one["peer_port"] == port and one["state"] == "blocked"]
+
+            eventually(is_blocked)
+            publisher.send(packets.publish(5, f"{topic}/state", b"blocked", 1, 99, retain=True))
+            with killed(cluster, 1):
+                assert cluster.resume(0, name).payloads(2) == [b"queued", b"gone"]
+                assert cluster.connect(2, fresh("c")).subscribe(f"{topic}/+").payloads(2) == [b"queued", b"gone"]
+        finally:
+            cluster.stop(2)
+            cluster.start(2)
+        assert publisher.expect(PUBACK).reason == 0
+        assert cluster.connect(1, fresh("c")).subscribe(f"{topic}/state").message().payload == b"blocked"
+
+    @pytest.fixture
+    def group(self, cluster, topic, name):
+        """A shared subscription whose queue has a contract, and the ledger `NAME@1`."""
+        queue = f"mqtt-share-{name}/{topic}"
+        path = urllib.parse.quote(queue, safe="")
+        cluster.api("PUT", f"queues/%2F/{path}", {"durable": True, "arguments": {"x-queue-type": "quorum"}})
+        cluster.api("POST", f"bindings/%2F/e/amq.topic/q/{path}", {"routing_key": topic})
+        consumers = [{"name": name, "accepts": [1], "queue": queue}]
+        rules = {"queues": [queue], "source_prefixes": ["shop"], "optional": ["subject", "occurredAt"]}
+        cluster.admin("PUT", f"contracts/{name}", rules | {"consumers": consumers})
+        return f"$share/{name}/{topic}"
+
+    def test_a_contract_refuses_a_message_before_it_is_retained(self, cluster, topic, group):
+        publisher, old = cluster.connect(0, fresh("c")), cluster.connect(1, fresh("c"), version=4)
+        publisher.publish(topic, event(1), retain=True)
+        for qos, kind in (1, PUBACK), (2, PUBREC):
+            publisher.send(packets.publish(5, topic, event(2, "billing"), qos, 99, retain=True))
+            assert publisher.expect(kind).reason == PAYLOAD_FORMAT_INVALID
+        old.send(packets.publish(4, topic, b"no event", 1, 99, retain=True))
+        old.ending()
+        assert old.unread == []
+        assert cluster.connect(2, fresh("c")).subscribe(topic).message().payload == event(1)
+
+    def test_a_ledger_drops_copies_over_the_death_of_a_broker(self, cluster, topic, group):
+        publisher, member = cluster.connect(0, fresh("c")), cluster.connect(1, fresh("c")).subscribe(group, 2)
+        for number in (1, 1, 2):
+            publisher.publish(topic, event(number), 2)
+        assert member.message().payload == event(1)
+        assert member.expect(PUBLISH).payload == event(2)
+        eventually(lambda: cluster.request("ADMIN", "GET", f"/v1/ledgers/{group.split('/')[1]}@1/receipt?source=shop&id=1", None))
+        with killed(cluster, 1):
+            member = cluster.connect(2, fresh("c")).subscribe(group, 2)
+            assert member.message().payload == event(2)
+            for number in (1, 2, 3):
+                publisher.publish(topic, event(number), 2)
+            assert member.until(event(3)) == []
+
+    def test_a_ledger_refuses_a_subscription_with_qos_0(self, cluster, group):
+        assert cluster.connect(0, fresh("c")).try_subscribe([(group, 0), (group, 1)]) == [IMPLEMENTATION_SPECIFIC_ERROR, 1]
