@@ -70,7 +70,15 @@ pub fn open_service<'a>(
                 [] if reaches_guest => &local_pages,
                 listed => listed,
             };
-            let upgraded = socket.upgrade(&service, origins).await?;
+            // A browser shows its page only the status of the refusal.
+            let upgraded = socket
+                .upgrade(&service, origins)
+                .await
+                .inspect_err(|error| {
+                    if error.kind() == io::ErrorKind::InvalidInput {
+                        tracing::info!(client = %origin.address, %error, "a WebSocket is refused");
+                    }
+                })?;
             socket = upgraded.socket;
             certificate = certificate.filter(|_| !upgraded.is_cross_site);
         }
