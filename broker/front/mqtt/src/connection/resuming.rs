@@ -1,6 +1,7 @@
 //! Takes the session at CONNECT: begins a new one, or goes on with its queue, its subscriptions and its exchanges of QoS 2.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use broker_vhost::access::Resource;
 use broker_vhost::outage::Outage;
@@ -116,6 +117,7 @@ impl Connection {
             Outbound::resumed(login::window(&self.mqtt, connect), in_flight.sent);
         self.inbound = Inbound::resumed(in_flight.received);
         self.provide(&self.subscriptions.all.clone()).await?;
+        self.delete_imported_queue().await?;
         self.accept(connect, true);
         for packet_id in releases {
             self.encoder.ack(
@@ -154,29 +156,50 @@ impl Connection {
                 (queue.is_some() || !needs_queue).then_some((subscriptions, in_flight))
             }
             Previous::Unsaved(in_flight) => Some((
-                queue
-                    .map(|queue| self.bound_subscriptions(&queue))
-                    .unwrap_or_default(),
+                self.bound_subscriptions(queue).unwrap_or_default(),
                 in_flight,
             )),
-            Previous::Unknown => Some((self.bound_subscriptions(&*queue?), InFlight::default())),
+            Previous::Unknown => Some((self.bound_subscriptions(queue)?, InFlight::default())),
             Previous::Ended => None,
         }
     }
 
-    /// The subscriptions of a session of which only the queue is known.
-    fn bound_subscriptions(&self, queue: &Queue) -> Vec<Subscription> {
-        let bindings = self.bindings_of(queue);
-        let filters: BTreeSet<String> = bindings
-            .iter()
-            .map(|binding| names::filter_of(&binding.routing_key))
-            .collect();
-        let subscription = |filter: String| Subscription {
+    /// The subscriptions of a session of which only the queues are known. `None` if it has no queue.
+    fn bound_subscriptions(&self, queue: Option<Arc<Queue>>) -> Option<Vec<Subscription>> {
+        let mut qos_of_filter = None;
+        for (queue, qos) in [(self.imported_queue(), 0), (queue, 1)] {
+            let Some(queue) = queue else { continue };
+            let bindings = self.bindings_of(&queue).into_iter();
+            qos_of_filter
+                .get_or_insert_with(BTreeMap::new)
+                .extend(bindings.map(|binding| (names::filter_of(&binding.routing_key), qos)));
+        }
+        let subscription = |(filter, qos): (String, u8)| Subscription {
             filter: filter.into(),
-            qos: 1,
+            qos,
             ..Subscription::default()
         };
-        filters.into_iter().map(subscription).collect()
+        Some(qos_of_filter?.into_iter().map(subscription).collect())
+    }
+
+    /// RabbitMQ's queue for the session's subscriptions with QoS 0. An import of definitions brings it.
+    fn imported_queue(&self) -> Option<Arc<Queue>> {
+        let name = names::qos0_queue(&self.client_id);
+        self.client.queue(&name).ok()
+    }
+
+    /// No consumer reads that queue. It stays until it expires if the user may not delete it.
+    async fn delete_imported_queue(&self) -> Result<(), Violation> {
+        let may_delete = |queue: &Arc<Queue>| {
+            let resource = Resource::Queue(&queue.name);
+            self.client.may(Action::Configure, resource).is_ok()
+        };
+        match self.imported_queue().filter(may_delete) {
+            Some(queue) => Box::pin(topology::queue::delete_now(&self.client, &queue))
+                .await
+                .map_err(violation),
+            None => Ok(()),
+        }
     }
 
     async fn begin_anew(&mut self, was_recorded: bool) -> Result<(), End> {
@@ -193,6 +216,6 @@ impl Connection {
                 .await
                 .map_err(violation)?;
         }
-        Ok(())
+        Ok(self.delete_imported_queue().await?)
     }
 }
