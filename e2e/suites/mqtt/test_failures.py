@@ -343,5 +343,12 @@ class TestReplicated:
                 publisher.publish(topic, event(number), 2)
             assert member.until(event(3)) == []
 
+    def test_a_ledger_names_the_intent_beside_the_properties_of_the_publisher(self, cluster, topic, group):
+        member = cluster.connect(1, fresh("c")).subscribe(group, 1)
+        cluster.connect(0, fresh("c")).publish(topic, event(1), user=[("millrace-intent", "forged"), ("site", "a")])
+        site, (name, intent) = member.message().properties["user"]
+        assert (site, name) == (("site", "a"), "millrace-intent")
+        assert intent != "forged"
+
     def test_a_ledger_refuses_a_subscription_with_qos_0(self, cluster, group):
         assert cluster.connect(0, fresh("c")).try_subscribe([(group, 0), (group, 1)]) == [IMPLEMENTATION_SPECIFIC_ERROR, 1]

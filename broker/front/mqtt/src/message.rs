@@ -3,6 +3,7 @@
 //! The properties follow RabbitMQ's conversions. What they cannot hold is in the message's original, as [`Metadata`].
 
 mod conversion;
+mod ledger;
 mod of_amqp10;
 #[cfg(test)]
 mod tests;
@@ -173,6 +174,11 @@ impl Arrived {
                     ..Message::default()
                 }
             });
+        if stored.original.is_some()
+            && let Some(forwarded) = ledger::with_headers(&message.forwarded, &stored.properties)
+        {
+            message.forwarded = forwarded;
+        }
         let blind_copies = stored.blind_copies.as_deref().unwrap_or_default();
         copied_to.extend(blind_copies.iter().map(|key| names::swap(key)));
         if stored.deaths.is_some() {

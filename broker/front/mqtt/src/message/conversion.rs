@@ -94,7 +94,7 @@ pub(super) fn forwarded(properties: &Properties) -> Bytes {
 }
 
 /// `None` for a value that is compound or is binary.
-fn text(value: &Value) -> Option<Cow<'_, str>> {
+pub(super) fn text(value: &Value) -> Option<Cow<'_, str>> {
     Some(match value {
         Value::LongStr(_) => value.as_text()?.into(),
         Value::Void => "".into(),
