@@ -5,6 +5,7 @@
 //! every `channel.open` of a user with a limit needs.
 
 mod connection;
+mod controls;
 mod question;
 
 use std::collections::BTreeMap;
@@ -18,15 +19,14 @@ use futures::FutureExt as _;
 use futures::future::{BoxFuture, join_all};
 use model::BrokerId;
 use parking_lot::RwLock;
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::oneshot;
 use tokio::time::timeout;
 
 pub use connection::{Activity, Channel, Connection, Consumer};
+pub use controls::{Control, Controls};
 use question::Question;
 pub use question::Which;
 
-/// Questions and orders that may wait for one connection; what comes beyond is not heard.
-const CONTROLS_MAX: usize = 16;
 /// Time for a connection to say what it is at. One that is closing says nothing any more.
 const DESCRIBE_TIMEOUT: Duration = Duration::from_secs(1);
 /// Time for another broker to answer for all of its connections.
@@ -51,15 +51,8 @@ struct Here {
 #[derive(Clone)]
 struct Entry {
     connection: Arc<Connection>,
-    controls: mpsc::Sender<Control>,
+    controls: controls::Sender,
     channels: Arc<AtomicUsize>,
-}
-
-/// What a connection is told from outside.
-pub enum Control {
-    Describe(oneshot::Sender<Activity>),
-    /// Close, for this reason.
-    Close(String),
 }
 
 /// A connection's place among the open ones; given up when dropped.
@@ -67,7 +60,7 @@ pub struct Tracked {
     tracking: Tracking,
     number: u64,
     channels: Arc<AtomicUsize>,
-    pub controls: mpsc::Receiver<Control>,
+    pub controls: Controls,
 }
 
 // === impl Tracking ===
@@ -85,7 +78,7 @@ impl Tracking {
 
     /// Counts a connection in. Its number is given here.
     pub fn enter(&self, connection: Connection) -> Tracked {
-        let (sender, controls) = mpsc::channel(CONTROLS_MAX);
+        let (sender, controls) = controls::channel();
         let mut here = self.0.here.write();
         here.last += 1;
         let number = here.last;
@@ -174,7 +167,7 @@ impl Tracking {
             .map(|entry| async move {
                 let (asked, answer) = oneshot::channel();
                 let connection = Connection::clone(&entry.connection);
-                if entry.controls.try_send(Control::Describe(asked)).is_err() {
+                if !entry.controls.offer(Control::Describe(asked)) {
                     return connection;
                 }
                 let activity = timeout(DESCRIBE_TIMEOUT, answer).await;
@@ -194,7 +187,7 @@ impl Tracking {
     fn close_here(&self, which: &Which, reason: &str) -> usize {
         let closing = self.entries(which).into_iter().filter(|entry| {
             let close = Control::Close(reason.to_owned());
-            entry.controls.try_send(close).is_ok()
+            entry.controls.offer(close)
         });
         closing.count()
     }
