@@ -307,13 +307,13 @@ class TestReplicated:
         assert cluster.connect(1, fresh("c")).subscribe(f"{topic}/state").message().payload == b"blocked"
 
     @pytest.fixture
-    def group(self, cluster, topic, name):
+    def group(self, request, cluster, topic, name):
         """A shared subscription whose queue has a contract, and the ledger `NAME@1`."""
         queue = f"mqtt-share-{name}/{topic}"
         path = urllib.parse.quote(queue, safe="")
         cluster.api("PUT", f"queues/%2F/{path}", {"durable": True, "arguments": {"x-queue-type": "quorum"}})
         cluster.api("POST", f"bindings/%2F/e/amq.topic/q/{path}", {"routing_key": topic})
-        consumers = [{"name": name, "accepts": [1], "queue": queue}]
+        consumers = [{"name": name, "accepts": [1], "queue": queue, "external": getattr(request, "param", None) == "external"}]
         rules = {"queues": [queue], "source_prefixes": ["shop"], "optional": ["subject", "occurredAt"]}
         cluster.admin("PUT", f"contracts/{name}", rules | {"consumers": consumers})
         return f"$share/{name}/{topic}"
@@ -343,6 +343,7 @@ class TestReplicated:
                 publisher.publish(topic, event(number), 2)
             assert member.until(event(3)) == []
 
+    @pytest.mark.parametrize("group", ["external"], indirect=True)
     def test_a_ledger_names_the_intent_beside_the_properties_of_the_publisher(self, cluster, topic, group):
         member = cluster.connect(1, fresh("c")).subscribe(group, 1)
         cluster.connect(0, fresh("c")).publish(topic, event(1), user=[("millrace-intent", "forged"), ("site", "a")])
