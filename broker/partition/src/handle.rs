@@ -344,10 +344,19 @@ impl Handle {
                 std::future::pending().await
             }
         };
-        tokio::select! {
+        let answer = tokio::select! {
             biased;
             answer = answered => answer.unwrap_or(Err(AppendError::Stopping)),
             () = cut_off => Err(AppendError::CutOff),
+        };
+        match answer {
+            // These errors end a producer. The batches that this log lacks may be in that of a successor.
+            Err(
+                AppendError::OutOfOrderSequence { .. }
+                | AppendError::NotInTransaction
+                | AppendError::TransactionOpen,
+            ) if self.is_cut_off() => Err(AppendError::CutOff),
+            answer => answer,
         }
     }
 

@@ -29,7 +29,7 @@ pub(crate) fn batch(values: &[&str]) -> Bytes {
     batch_of(Builder::new(Offset(0)), values)
 }
 
-fn batch_of(mut builder: Builder, values: &[&str]) -> Bytes {
+pub(crate) fn batch_of(mut builder: Builder, values: &[&str]) -> Bytes {
     for (timestamp, value) in (T0..).zip(values) {
         builder.push(timestamp, Some(b"k"), Some(value.as_bytes()));
     }

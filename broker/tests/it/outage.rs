@@ -6,13 +6,14 @@ use api::client::Admin;
 use kafka_wire::ErrorCode;
 use machine::metadata::command::{Assignment, Command};
 use machine::metadata::image::Listener;
-use model::{BrokerId, TopicId};
+use model::batch::Builder;
+use model::{BrokerId, Offset, TopicId};
 use rustix::process::{Pid, Signal, kill_process};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::cluster::{Cluster, LONG};
-use crate::kafka::batch;
 use crate::kafka::client::{Client, produce};
+use crate::kafka::{batch, batch_of};
 use crate::shards;
 
 fn signal(cluster: &Cluster, brokers: &[usize], signal: Signal) {
@@ -41,6 +42,14 @@ async fn the_survivor_reports_the_outage(survivor: usize, others: [usize; 2]) {
         producer.produce("t", batch(&["before"])).await.base_offset,
         0
     );
+    let numbered =
+        |sequence, value| batch_of(Builder::new(Offset(0)).producer(7, 0, sequence), &[value]);
+    assert_eq!(
+        producer.produce("t", numbered(0, "first")).await.error_code,
+        0
+    );
+    let gap = producer.produce("t", numbered(5, "refused")).await;
+    assert_eq!(gap.error_code, ErrorCode::OutOfOrderSequenceNumber.code());
     let admin = Admin::new([cluster.address(survivor, Listener::Admin)]).unwrap();
 
     signal(&cluster, &others, Signal::STOP);
@@ -60,8 +69,10 @@ async fn the_survivor_reports_the_outage(survivor: usize, others: [usize; 2]) {
     assert!(metrics.contains("\nmillrace_controller_active 0\n"));
     assert!(!metrics.contains("millrace_broker_unfenced"));
 
-    for acks in [-1, 1] {
-        let request = produce("t", acks, Some(batch(&["refused"])));
+    // A successor may have the batches of the gap, so the gap must not end its producer.
+    let plain = || batch(&["refused"]);
+    for (acks, batch) in [(-1, plain()), (1, plain()), (-1, numbered(5, "refused"))] {
+        let request = produce("t", acks, Some(batch));
         // The broker closes the connection after each such answer.
         let mut producer = Client::connect(&cluster, survivor).await;
         let response = producer.call(9, &request).await;
