@@ -146,7 +146,7 @@ impl Framed {
         let after = self
             .heart_beats
             .send_after()
-            .or(self.is_probing.then_some(PROBE_INTERVAL))
+            .or_else(|| self.is_probing.then_some(PROBE_INTERVAL))
             .filter(|_| !self.has_output())?;
         Some(self.sent_at + after)
     }
