@@ -11,7 +11,7 @@ use tokio::io::AsyncReadExt as _;
 use tokio::sync::{Notify, watch};
 use tokio::time::{sleep, timeout};
 
-use super::jwt::{KeySet, Rejected, Token};
+use super::jwt::{KeySet, Rejected, Source, Token};
 use super::settings::OAuth;
 
 const BYTES_MAX: usize = 1 << 20;
@@ -71,7 +71,7 @@ impl Provider {
                 Ok(keys) => {
                     if keys.is_empty() && !has_failed {
                         tracing::warn!(
-                            "sasl.oauthbearer.jwks.endpoint.url has no RSA, P-256, P-384 or Ed25519 key for signatures; all tokens are refused"
+                            "sasl.oauthbearer.jwks.endpoint.url has no RSA, P-256, P-384 or Ed25519 key for signatures, and is no file with a secret of at least 32 bytes; all tokens are refused"
                         );
                     }
                     has_failed = keys.is_empty();
@@ -110,7 +110,12 @@ impl Provider {
     async fn fetch(&self) -> Result<KeySet, Failure> {
         let url = reqwest::Url::parse(&self.settings.jwks_url)?;
         let mut json = Vec::new();
-        if url.scheme() == "file" {
+        let source = if url.scheme() == "file" {
+            Source::Local
+        } else {
+            Source::Published
+        };
+        if source == Source::Local {
             let path = url
                 .to_file_path()
                 .map_err(|()| "the address names no local file")?;
@@ -150,7 +155,8 @@ impl Provider {
                 }
             }
         }
-        Ok(KeySet::parse(&json).ok_or("the answer is no JSON object with a list of keys")?)
+        Ok(KeySet::parse(&json, source)
+            .ok_or("the answer is no JSON object with a list of keys")?)
     }
 }
 

@@ -1,6 +1,6 @@
 //! Verifies signed JSON web tokens (RFC 7519) against a key set (RFC 7517).
 //!
-//! Only public-key algorithms are known, and the key decides which one fits. So a token cannot choose `none`, or have a
+//! The key decides which algorithm fits. So a token cannot choose `none`, or have a
 //! public key taken for an HMAC secret.
 
 #[cfg(test)]
@@ -8,6 +8,7 @@ mod tests;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use ring::hmac;
 use ring::signature::{self, RsaPublicKeyComponents, UnparsedPublicKey};
 use serde::Deserialize;
 use serde_json::{Map, Value};
@@ -68,6 +69,15 @@ impl Rejected {
     }
 }
 
+/// Where a key set was read.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Source {
+    /// A file of the broker. It may hold shared secrets.
+    Local,
+    /// Anyone who can fetch the set could sign with a secret in it, so its secrets are left out.
+    Published,
+}
+
 #[derive(Debug, Default)]
 pub struct KeySet(Vec<Key>);
 
@@ -75,15 +85,20 @@ pub struct KeySet(Vec<Key>);
 struct Key {
     id: Option<String>,
     algorithm: Option<String>,
-    public: Public,
+    material: Material,
 }
 
 #[derive(Debug)]
-enum Public {
-    Rsa { n: Vec<u8>, e: Vec<u8> },
+enum Material {
+    Rsa {
+        n: Vec<u8>,
+        e: Vec<u8>,
+    },
     P256(Vec<u8>),
     P384(Vec<u8>),
     Ed25519(Vec<u8>),
+    /// A shared secret, as one key for each algorithm that it is long enough for.
+    Secret(Vec<(&'static str, hmac::Key)>),
 }
 
 #[derive(Deserialize)]
@@ -107,9 +122,10 @@ pub(crate) fn unverified_claims(token: &str) -> Option<Map<String, Value>> {
 
 impl KeySet {
     /// Leaves out keys of unknown types and keys for encryption. `None` if the text is no key set.
-    pub fn parse(json: &[u8]) -> Option<Self> {
+    pub fn parse(json: &[u8], source: Source) -> Option<Self> {
         let set: Value = serde_json::from_slice(json).ok()?;
-        let keys = set.get("keys")?.as_array()?.iter().filter_map(Key::parse);
+        let keys = set.get("keys")?.as_array()?.iter();
+        let keys = keys.filter_map(|jwk| Key::parse(jwk, source));
         Some(Self(keys.take(KEYS_MAX).collect()))
     }
 
@@ -193,7 +209,7 @@ impl Expected {
 }
 
 impl Key {
-    fn parse(jwk: &Value) -> Option<Self> {
+    fn parse(jwk: &Value, source: Source) -> Option<Self> {
         let text = |name| jwk.get(name).and_then(Value::as_str);
         let bytes = |name| decoded(text(name)?.trim_end_matches('='));
         // Some providers write a sign byte, which ring refuses.
@@ -206,21 +222,22 @@ impl Key {
             )
         };
         let point = || Some([vec![4], bytes("x")?, bytes("y")?].concat());
-        let public = match (text("kty")?, text("crv")) {
+        let material = match (text("kty")?, text("crv")) {
             _ if text("use").is_some_and(|purpose| purpose != "sig") => return None,
-            ("RSA", _) => Public::Rsa {
+            ("RSA", _) => Material::Rsa {
                 n: number("n")?,
                 e: number("e")?,
             },
-            ("EC", Some("P-256")) => Public::P256(point()?),
-            ("EC", Some("P-384")) => Public::P384(point()?),
-            ("OKP", Some("Ed25519")) => Public::Ed25519(bytes("x")?),
+            ("EC", Some("P-256")) => Material::P256(point()?),
+            ("EC", Some("P-384")) => Material::P384(point()?),
+            ("OKP", Some("Ed25519")) => Material::Ed25519(bytes("x")?),
+            ("oct", _) if source == Source::Local => Material::of_secret(&bytes("k")?)?,
             _ => return None,
         };
         Some(Self {
             id: text("kid").map(str::to_owned),
             algorithm: text("alg").map(str::to_owned),
-            public,
+            material,
         })
     }
 
@@ -230,7 +247,7 @@ impl Key {
                 .verify(message, signature)
                 .is_ok()
         };
-        match (&self.public, algorithm) {
+        match (&self.material, algorithm) {
             _ if self
                 .algorithm
                 .as_deref()
@@ -238,7 +255,7 @@ impl Key {
             {
                 false
             }
-            (Public::Rsa { n, e }, _) => {
+            (Material::Rsa { n, e }, _) => {
                 let scheme = match algorithm {
                     "RS256" => &signature::RSA_PKCS1_2048_8192_SHA256,
                     "RS384" => &signature::RSA_PKCS1_2048_8192_SHA384,
@@ -252,11 +269,34 @@ impl Key {
                     .verify(scheme, message, signature)
                     .is_ok()
             }
-            (Public::P256(point), "ES256") => by_point(&signature::ECDSA_P256_SHA256_FIXED, point),
-            (Public::P384(point), "ES384") => by_point(&signature::ECDSA_P384_SHA384_FIXED, point),
-            (Public::Ed25519(point), "EdDSA") => by_point(&signature::ED25519, point),
+            (Material::P256(point), "ES256") => {
+                by_point(&signature::ECDSA_P256_SHA256_FIXED, point)
+            }
+            (Material::P384(point), "ES384") => {
+                by_point(&signature::ECDSA_P384_SHA384_FIXED, point)
+            }
+            (Material::Ed25519(point), "EdDSA") => by_point(&signature::ED25519, point),
+            (Material::Secret(keys), _) => keys.iter().any(|(name, key)| {
+                *name == algorithm && hmac::verify(key, message, signature).is_ok()
+            }),
             _ => false,
         }
+    }
+}
+
+impl Material {
+    /// RFC 7518 demands a secret that is at least as long as the hash.
+    fn of_secret(secret: &[u8]) -> Option<Self> {
+        let schemes = [
+            ("HS256", hmac::HMAC_SHA256),
+            ("HS384", hmac::HMAC_SHA384),
+            ("HS512", hmac::HMAC_SHA512),
+        ];
+        let keys: Vec<_> = (schemes.into_iter())
+            .filter(|(_, scheme)| secret.len() >= scheme.digest_algorithm().output_len())
+            .map(|(name, scheme)| (name, hmac::Key::new(scheme, secret)))
+            .collect();
+        (!keys.is_empty()).then_some(Self::Secret(keys))
     }
 }
 

@@ -17,6 +17,7 @@ use std::time::Duration;
 use broker_config::Config;
 use broker_metadata as metadata;
 use broker_net::{Certificate, Connections, PendingLogins};
+use broker_runtime::clock::wall_ms;
 use broker_runtime::telemetry::Telemetry;
 use machine::metadata::image::{Image, Listener as Kind};
 use machine::metadata::security::Sessions;
@@ -225,9 +226,22 @@ impl Security {
         let provider = origin.listener.provider.as_ref();
         let provider = provider.ok_or(Rejected::Listener)?;
         let token = provider.verify(token).await?;
+        // RabbitMQ counts the rest of a token's life in whole seconds from the login. The tolerance for clocks covers that.
+        let has_whole_seconds =
+            origin.listener.kind == Kind::Amqp && provider.settings.expected.skew_s > 0;
+        let late_ms = if has_whole_seconds {
+            wall_ms() % 1_000
+        } else {
+            0
+        };
         Ok(Login::of(&self.image(), &token.user, Proof::Token)
             .with_grants(provider.settings.grants.read(&token.claims)?)
-            .until(token.valid_until_s.saturating_mul(1_000)))
+            .until(
+                token
+                    .valid_until_s
+                    .saturating_mul(1_000)
+                    .saturating_add(late_ms),
+            ))
     }
 
     /// Records the outcome. A failure returns after a delay that counts from `began`, which hides how long the check took.

@@ -17,7 +17,8 @@ const JWKS: &str = r#"{"keys":[{"kty":"OKP","crv":"Ed25519","kid":"k","x":"11qYA
 /// `{"alg":"RS256"}.{}` with a short signature.
 const TOKEN: &[u8] = b"eyJhbGciOiJSUzI1NiJ9.e30.AAAA";
 
-static KEYS: LazyLock<jwt::KeySet> = LazyLock::new(|| jwt::KeySet::parse(JWKS.as_bytes()).unwrap());
+static KEYS: LazyLock<jwt::KeySet> =
+    LazyLock::new(|| jwt::KeySet::parse(JWKS.as_bytes(), jwt::Source::Published).unwrap());
 
 fuzz_target!(|data: &[u8]| {
     let expected = jwt::Expected {
@@ -31,7 +32,7 @@ fuzz_target!(|data: &[u8]| {
     }
     let token = message::bearer(data).map_or(data, |(_, token)| token.as_bytes());
     assert!(KEYS.verify(token, &expected, NOW).is_err());
-    if let Some(keys) = jwt::KeySet::parse(data) {
+    if let Some(keys) = jwt::KeySet::parse(data, jwt::Source::Local) {
         assert!(keys.verify(TOKEN, &expected, NOW).is_err());
     }
     if let Ok(claims) = serde_json::from_slice(data)

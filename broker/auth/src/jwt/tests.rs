@@ -6,13 +6,17 @@ use crate::testing::Issuer;
 const NOW: i64 = 1_000_000;
 
 fn verify(issuer: &Issuer, token: &str) -> Result<Token, Rejected> {
+    verify_by(&issuer.jwks(), Source::Published, token)
+}
+
+fn verify_by(jwks: &str, source: Source, token: &str) -> Result<Token, Rejected> {
     let expected = Expected {
         audiences: vec!["shop".into()],
         issuer: Some("idp".into()),
         name_claim: "sub".into(),
         skew_s: 30,
     };
-    KeySet::parse(issuer.jwks().as_bytes())
+    KeySet::parse(jwks.as_bytes(), source)
         .unwrap()
         .verify(token.as_bytes(), &expected, NOW)
 }
@@ -67,4 +71,51 @@ fn only_a_signature_by_a_known_key_counts() {
         );
         assert_eq!(verify(&issuer, &unsigned), Err(Rejected::Signature));
     }
+}
+
+fn signed_with_secret(secret: &[u8], algorithm: &str, scheme: hmac::Algorithm) -> String {
+    let parts = [json!({"alg": algorithm}), claims()];
+    let signed = parts
+        .map(|part| URL_SAFE_NO_PAD.encode(part.to_string()))
+        .join(".");
+    let tag = hmac::sign(&hmac::Key::new(scheme, secret), signed.as_bytes());
+    format!("{signed}.{}", URL_SAFE_NO_PAD.encode(tag))
+}
+
+#[test]
+fn a_secret_counts_only_from_a_file_and_if_it_is_as_long_as_the_hash() {
+    use Rejected::{Signature, UnknownKey};
+    use Source::{Local, Published};
+    use hmac::{HMAC_SHA256, HMAC_SHA384, HMAC_SHA512};
+    for (length, source, algorithm, scheme, expected) in [
+        (32, Local, "HS256", HMAC_SHA256, Ok(())),
+        (48, Local, "HS384", HMAC_SHA384, Ok(())),
+        (64, Local, "HS512", HMAC_SHA512, Ok(())),
+        (64, Published, "HS256", HMAC_SHA256, Err(UnknownKey)),
+        (31, Local, "HS256", HMAC_SHA256, Err(UnknownKey)),
+        (63, Local, "HS512", HMAC_SHA512, Err(Signature)),
+        (64, Local, "HS512", HMAC_SHA256, Err(Signature)),
+        (64, Local, "none", HMAC_SHA256, Err(Signature)),
+    ] {
+        let secret = vec![7; length];
+        let jwks = json!({"keys": [{"kty": "oct", "k": URL_SAFE_NO_PAD.encode(&secret)}]});
+        let verify = |secret| {
+            let token = signed_with_secret(secret, algorithm, scheme);
+            verify_by(&jwks.to_string(), source, &token).map(drop)
+        };
+        assert_eq!(verify(&secret), expected, "{length} bytes, {algorithm}");
+        assert!(verify(&[8; 64]).is_err());
+    }
+}
+
+#[test]
+fn a_public_key_is_no_secret() {
+    let public = [7; 32];
+    let jwks =
+        json!({"keys": [{"kty": "OKP", "crv": "Ed25519", "x": URL_SAFE_NO_PAD.encode(public)}]});
+    let token = signed_with_secret(&public, "HS256", hmac::HMAC_SHA256);
+    assert_eq!(
+        verify_by(&jwks.to_string(), Source::Local, &token),
+        Err(Rejected::Signature)
+    );
 }
