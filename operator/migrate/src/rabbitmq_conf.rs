@@ -87,15 +87,7 @@ pub(crate) enum Meaning {
 /// The number of the first line that is not `key = value`.
 pub(crate) fn parse(text: &str) -> Result<Keys, usize> {
     let mut keys = Keys::new();
-    let lines = text
-        .trim_start_matches('\u{feff}')
-        .lines()
-        .flat_map(|line| line.split('\r'))
-        .map(str::trim);
-    for (number, line) in (1_usize..).zip(lines) {
-        if line.is_empty() || line.starts_with('#') {
-            continue;
-        }
+    for (number, line) in stated_lines(text) {
         let (key, value) = line.split_once('=').ok_or(number)?;
         let (key, value) = (key.trim(), value.trim());
         if key.is_empty() || key.contains(char::is_whitespace) {
@@ -111,6 +103,25 @@ pub(crate) fn parse(text: &str) -> Result<Keys, usize> {
         keys.insert(key.to_owned(), value.to_owned());
     }
     Ok(with_new_listener_keys(keys))
+}
+
+/// The number of the line that gives each key its value, by the key as it is written.
+pub(crate) fn key_lines(text: &str) -> BTreeMap<String, usize> {
+    stated_lines(text)
+        .filter_map(|(number, line)| Some((line.split_once('=')?.0.trim().to_owned(), number)))
+        .collect()
+}
+
+/// The lines that are neither empty nor a comment, with their numbers.
+fn stated_lines(text: &str) -> impl Iterator<Item = (usize, &str)> {
+    let lines = text
+        .trim_start_matches('\u{feff}')
+        .lines()
+        .flat_map(|line| line.split('\r'))
+        .map(str::trim);
+    (1..)
+        .zip(lines)
+        .filter(|(_, line)| !line.is_empty() && !line.starts_with('#'))
 }
 
 /// `management.listener.*` is the older spelling of `management.tcp.*` and `management.ssl.*`.

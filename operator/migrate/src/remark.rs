@@ -1,5 +1,6 @@
 //! What the user must know beside the manifests: one line for each object or setting.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::rc::Rc;
 
@@ -58,13 +59,21 @@ pub(super) struct Origin {
     subject: String,
     /// The document, and the path of the object in it.
     written: Option<(Rc<Document>, String)>,
+    /// Set for a file of `key = value` lines, whose document has no places of its own.
+    key_lines: Option<Rc<KeyLines>>,
+    /// The line of one of those keys, or 0 for the whole file.
+    key_line: usize,
 }
+
+type KeyLines = BTreeMap<String, usize>;
 
 impl Origin {
     pub(super) fn live(subject: String) -> Self {
         Self {
             subject,
             written: None,
+            key_lines: None,
+            key_line: 0,
         }
     }
 
@@ -73,6 +82,25 @@ impl Origin {
         Self {
             subject,
             written: Some((Rc::clone(document), path)),
+            key_lines: None,
+            key_line: 0,
+        }
+    }
+
+    /// The object is a whole file of keys, so a remark about it has no line.
+    pub(super) fn with_key_lines(&self, lines: KeyLines) -> Self {
+        Self {
+            key_lines: Some(Rc::new(lines)),
+            ..self.clone()
+        }
+    }
+
+    /// In a file of keys, a remark of the result has the line of that key.
+    pub(super) fn of_key(&self, key: &str) -> Self {
+        let line = self.key_lines.as_ref().and_then(|lines| lines.get(key));
+        Self {
+            key_line: line.copied().unwrap_or(0),
+            ..self.clone()
         }
     }
 
@@ -107,6 +135,13 @@ impl Origin {
         }
     }
 
+    fn corrected(&self, mut place: Place) -> Place {
+        if self.key_lines.is_some() {
+            place.line = self.key_line;
+        }
+        place
+    }
+
     fn remark(&self, severity: Severity, field: &str, text: &str) -> Remark {
         let text = match field {
             "" => format!("{}: {text}", self.subject),
@@ -118,7 +153,7 @@ impl Origin {
             Some((document, path)) => {
                 let problem =
                     document.problem(format!("{path}.{field}").trim_end_matches('.'), text);
-                (Some(problem.place), problem.reason)
+                (Some(self.corrected(problem.place)), problem.reason)
             }
         };
         Remark {
@@ -133,8 +168,11 @@ impl fmt::Display for Origin {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.subject)?;
         if let Some((document, path)) = &self.written {
-            let Place { file, line } = document.place(path);
-            write!(f, " at {}:{line}", file.display())?;
+            let Place { file, line } = self.corrected(document.place(path));
+            write!(f, " at {}", file.display())?;
+            if line > 0 {
+                write!(f, ":{line}")?;
+            }
         }
         Ok(())
     }

@@ -57,16 +57,13 @@ pub(super) fn wrapped(path: &Path, text: &str) -> Option<String> {
 }
 
 pub(super) fn file(all: &mut Collected<'_>, resource: &Resource) -> Result<(), Problem> {
-    let origin = &resource.origin;
+    let text = resource.value["text"].as_str().unwrap_or_default();
+    let origin = &resource
+        .origin
+        .with_key_lines(rabbitmq_conf::key_lines(text));
     let mut new = begin(origin, all.envelope(None, None, None));
     let listed = all.plugins.clone();
-    let keys = rabbitmq_keys::read(
-        all,
-        &mut new,
-        &listed,
-        "",
-        resource.value["text"].as_str().unwrap_or_default(),
-    )?;
+    let keys = rabbitmq_keys::read(all, &mut new, &listed, "", text)?;
     new.replicas = below(&keys, "cluster_formation.classic_config.nodes.")
         .count()
         .max(1) as i64;

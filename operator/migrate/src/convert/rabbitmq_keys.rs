@@ -22,12 +22,13 @@ pub(super) fn read(
     let keys = rabbitmq_conf::parse(text)
         .map_err(|line| origin.problem(field, format!("line {line} is not key = value")))?;
     if rabbitmq_conf::refuses_passwords(&keys) {
-        return Err(origin.problem(
+        return Err(origin.of_key("auth_mechanisms").problem(
             field,
             format!("auth_mechanisms: {}", rabbitmq_conf::NEEDS_PASSWORDS),
         ));
     }
     for (key, value) in &keys {
+        let origin = origin.of_key(key);
         let told = |why: &str| format!("{key}: {why}");
         let meaning = match plugins::meaning((&keys, listed), false, key, value) {
             Meaning::Deployment => deployment(key, value),
@@ -57,7 +58,7 @@ pub(super) fn read(
         if !rabbitmq_conf::has_tls(&keys) && new.spec["security"]["certificate"].is_null() {
             let reason =
                 "listeners.tcp: it closes the plain listener, and there is none with TLS; add one";
-            return Err(origin.problem(field, reason));
+            return Err(origin.of_key("listeners.tcp").problem(field, reason));
         }
         new.plain_amqp = None;
     }

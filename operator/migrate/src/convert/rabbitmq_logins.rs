@@ -45,7 +45,7 @@ pub(super) fn add_default_user(
     );
     all.remarks.push(match secret {
         Some(secret) => origin.note("", format!("its default user keeps the password of the Secret {secret}; remove that Secret's ownerReferences")),
-        None => origin.left_out("", "default_pass: a manifest holds no password, so the User gets a new one; to keep it, name a Secret in password.secretKeyRef"),
+        None => origin.of_key("default_pass").left_out("", "default_pass: a manifest holds no password, so the User gets a new one; to keep it, name a Secret in password.secretKeyRef"),
     });
     let envelope = Envelope {
         cluster: new.envelope.cluster.clone(),
@@ -72,12 +72,15 @@ fn without_default_user(all: &mut Collected<'_>, new: &Installation, keys: &Keys
     };
     for key in rabbitmq_conf::default_user_keys(keys) {
         all.remarks
-            .push(new.origin.note("", format!("{key}: {why}")));
+            .push(new.origin.of_key(key).note("", format!("{key}: {why}")));
     }
     match keys.get("default_vhost") {
         Some(_) if has_definitions => {
-            all.remarks
-                .push(new.origin.note("", format!("default_vhost: {why}")));
+            all.remarks.push(
+                new.origin
+                    .of_key("default_vhost")
+                    .note("", format!("default_vhost: {why}")),
+            );
         }
         Some(name) => {
             let cluster = new.envelope.cluster.clone();
@@ -96,7 +99,8 @@ pub(super) fn read_provider(
     keys: &Keys,
 ) -> Result<(), Problem> {
     let origin = &new.origin;
-    let refused = |(key, why): (&str, &str)| origin.problem(field, format!("{key}: {why}"));
+    let refused =
+        |(key, why): (&str, &str)| origin.of_key(key).problem(field, format!("{key}: {why}"));
     let Some(provider) = oauth::provider(keys).map_err(refused)? else {
         return Ok(());
     };
@@ -127,7 +131,7 @@ pub(super) fn read_provider(
         let reason = format!(
             "{key}: its content is not copied; put it into the key {entry} of a Secret {secret}"
         );
-        all.remarks.push(origin.left_out(field, reason));
+        all.remarks.push(origin.of_key(key).left_out(field, reason));
         secret.clone().into()
     };
     if provider.ca_file.is_some() {

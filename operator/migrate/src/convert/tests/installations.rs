@@ -646,3 +646,21 @@ fn the_file_of_enabled_plugins_holds_with_and_without_a_configuration() {
     assert!(left_out(&converted(&[conf])).contains(advice));
     assert!(refusal(&[file("enabled_plugins", "[rabbitmq_mqtt")]).contains("one list of names"));
 }
+
+#[test]
+fn a_remark_about_a_key_of_a_configuration_names_its_line() {
+    let conf = |text: &str| -> [Value; 1] {
+        let wrapped = rabbitmq_cluster::wrapped(Path::new("rabbitmq.conf"), text).unwrap();
+        [serde_json::from_str(&wrapped).unwrap()]
+    };
+    let text = "default_user = ann\n\n# z = 0\nz = 1\r\na = 1\ndefault_pass = p\na = 2\n";
+    let remarks = converted(&conf(text)).remarks;
+    let line_of = |part: &str| {
+        let remark = remarks.iter().find(|remark| remark.text.contains(part));
+        remark.unwrap().place.as_ref().unwrap().line
+    };
+    let parts = [": z: ", ": default_pass: ", ": a: ", "no size of a volume"];
+    assert_eq!(parts.map(line_of), [4, 6, 7, 0]);
+    let refused = refusal(&conf("\n\nheartbeat = often"));
+    assert!(refused.starts_with("in:3: "), "{refused}");
+}
