@@ -1,10 +1,11 @@
 """Logins, permissions, limits, and their withdrawal from an open connection."""
 
 import urllib.parse
+import urllib.request
 
 import pytest
 from amqp10 import CLOSE, DETACH, END
-from targets import eventually, fresh
+from targets import HOST, eventually, fresh
 from wire import ACCEPTED, Ended, message
 
 DENIED = END, "amqp:unauthorized-access"
@@ -136,3 +137,12 @@ def test_an_administrator_sees_and_closes_a_connection(target, connect):
     assert (shown["protocol"], shown["vhost"], shown["auth_mechanism"]) == ("AMQP 1-0", target.vhost, "PLAIN")
     target.api("DELETE", f"connections/{urllib.parse.quote(shown['name'])}")
     assert "Connection forced" in connection.ending().description
+
+
+@pytest.mark.own
+def test_the_console_names_a_connection_by_its_container(target, connect):
+    container, site = fresh("container"), f"http://{HOST}:{target.port('management')}"
+    connect(1, container=container)
+    browser = urllib.request.build_opener(urllib.request.ProxyHandler({}), urllib.request.HTTPCookieProcessor())
+    browser.open(urllib.request.Request(f"{site}/console/login", b"user=guest&password=guest", {"Origin": site}))
+    eventually(lambda: container in browser.open(f"{site}/console/connections").read().decode())

@@ -14,7 +14,7 @@ use crate::view::{
 };
 use crate::visit::Visit;
 
-const COLUMNS: &str = "name,protocol,user,node,state,connected_at,user_provided_name,client_properties.client_id,client_properties.product,client_properties.version";
+const COLUMNS: &str = "name,protocol,user,node,state,connected_at,user_provided_name,client_properties.client_id,client_properties.container_id,client_properties.product,client_properties.version";
 
 struct Connection {
     address: Span,
@@ -37,6 +37,7 @@ pub(super) fn list(visit: &Visit) -> Result<Page> {
         let client = [
             "/user_provided_name",
             "/client_properties/client_id",
+            "/client_properties/container_id",
             "/client_properties/product",
             "/client_properties/version",
         ]
