@@ -343,6 +343,14 @@ class TestReplicated:
                 publisher.publish(topic, event(number), 2)
             assert member.until(event(3)) == []
 
+    def test_a_ledger_takes_no_dropped_message_for_done(self, cluster, topic, group):
+        publisher, small = cluster.connect(0, fresh("c")), cluster.connect(1, fresh("c"), maximum_packet_size=1000).subscribe(group, 1)
+        publisher.publish(topic, event(1), user=[("padding", "x" * 1000)])
+        publisher.publish(topic, event(2))
+        assert small.message().payload == event(2)
+        publisher.publish(topic, event(1))
+        assert small.message().payload == event(1)
+
     @pytest.mark.parametrize("group", ["external"], indirect=True)
     def test_a_ledger_names_the_intent_beside_the_properties_of_the_publisher(self, cluster, topic, group):
         member = cluster.connect(1, fresh("c")).subscribe(group, 1)
