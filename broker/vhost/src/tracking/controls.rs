@@ -12,10 +12,10 @@ use tokio::sync::oneshot;
 
 use super::Activity;
 
-/// Questions and orders that may wait for one connection; what comes beyond is not heard.
+/// Controls that may wait for one connection. The channel refuses further ones.
 const CONTROLS_MAX: usize = 16;
 
-/// What a connection is told from outside.
+/// A request of the management API to a connection.
 pub enum Control {
     Describe(oneshot::Sender<Activity>),
     /// Close, for this reason.
