@@ -10,11 +10,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use broker_runtime::clock::now;
 use bytes::Bytes;
 use machine::metadata::image::Queue;
 use model::BrokerId;
 use parking_lot::Mutex;
+use tokio::time::Instant;
 
+use super::network::Network;
 use super::run::Run;
 use super::topology::{DEAD, has_dead_letters, home_of};
 use crate::protocol::{Op, Outcome, Request};
@@ -36,7 +39,7 @@ pub(super) struct Client {
 
 /// Cheap to clone.
 #[derive(Clone)]
-pub(super) struct Ledger(Arc<Mutex<Known>>, Run);
+pub(super) struct Ledger(Arc<Mutex<Known>>, Run, Network);
 
 #[derive(Default)]
 struct Known {
@@ -59,12 +62,13 @@ struct Known {
 struct Message {
     publisher: u64,
     queue: u64,
+    published_at: Instant,
     /// `None`: nobody knows.
     confirmed: Option<bool>,
     /// Where it is in the shard, once somebody has seen it.
     position: Option<u64>,
     holder: Option<Client>,
-    /// Somebody has got it without the `redelivered` flag.
+    /// A client has got it without the `redelivered` flag.
     was_unflagged: bool,
     /// Times it was given back as failed, and given back at all.
     failed: u32,
@@ -79,8 +83,8 @@ struct Message {
 }
 
 impl Ledger {
-    pub(super) fn new(run: Run) -> Self {
-        Self(Arc::default(), run)
+    pub(super) fn new(run: Run, network: Network) -> Self {
+        Self(Arc::default(), run, network)
     }
 
     // === what clients do ===
@@ -154,7 +158,7 @@ impl Ledger {
             }
             return message | LETTER;
         }
-        if let Err(how) = known.check(client, consumer, queue, message, delivery) {
+        if let Err(how) = known.check(&self.2, client, consumer, queue, message, delivery) {
             drop(known);
             let how = format!("[I11] message {message} {how}, for {client:?}");
             self.1.broken(how);
@@ -273,6 +277,7 @@ impl Known {
         self.messages.push(Message {
             publisher,
             queue: queue.id,
+            published_at: now(),
             confirmed,
             position: None,
             holder: None,
@@ -289,6 +294,7 @@ impl Known {
 
     fn check(
         &mut self,
+        network: &Network,
         client: Client,
         consumer: Option<Consumer>,
         queue: &Queue,
@@ -320,8 +326,12 @@ impl Known {
         if excused(&client) || before.as_ref().is_some_and(excused) {
             return Ok(());
         }
-        // A remote consumer of a classic queue may see the one unflagged copy after its home has given it up.
-        let is_late = is_first_copy && home_of(queue).is_some_and(|home| home != client.broker);
+        // A classic queue gives up a consumer whose broker it has lost. That consumer may still see the one unflagged copy.
+        let was_lost = |home| {
+            home != client.broker
+                && !network.has_joined_since(home, client.broker, message.published_at)
+        };
+        let is_late = is_first_copy && home_of(queue).is_some_and(was_lost);
         if seen.is_some() && !delivery.redelivered && !is_late {
             return Err("comes again and does not say so".into());
         }

@@ -51,6 +51,8 @@ struct State {
     connections: BTreeMap<Way, Connection>,
     /// Nothing gets through.
     cut: BTreeSet<Way>,
+    /// When each way last began to work: its connection was opened, or its cut ended.
+    restored_at: BTreeMap<Way, Instant>,
 }
 
 /// The newest on its way.
@@ -257,6 +259,7 @@ impl Network {
                 up,
                 connections,
                 cut,
+                restored_at,
             } = &mut *state;
             let pairs = up.keys().flat_map(|from| up.keys().map(|to| (*from, *to)));
             for way in pairs.filter(|(from, to)| from != to) {
@@ -265,6 +268,7 @@ impl Network {
                 if !connection.is_open && !is_cut && self.0.run.chance(600) {
                     connection.number += 1;
                     connection.is_open = true;
+                    restored_at.insert(way, now());
                     up[&way.0].1.hears(way.1, true);
                 }
             }
@@ -319,7 +323,9 @@ impl Network {
     fn mend(&self, way: Way) {
         let waiting = {
             let mut state = self.0.state.lock();
-            state.cut.remove(&way);
+            if state.cut.remove(&way) {
+                state.restored_at.insert(way, now());
+            }
             state.connections.get(&way).map_or(0, |c| c.frames.len())
         };
         for _ in 0..waiting {
@@ -341,6 +347,14 @@ impl Network {
             let connection = state.connections.get(way);
             connection.is_some_and(|c| c.is_open) && !state.cut.contains(way)
         })
+    }
+
+    /// Whether two brokers have heard each other without a break since that time.
+    pub(super) fn has_joined_since(&self, one: BrokerId, other: BrokerId, since: Instant) -> bool {
+        self.joins(one, other) && {
+            let restored_at = &self.0.state.lock().restored_at;
+            restored_at[&(one, other)].max(restored_at[&(other, one)]) < since
+        }
     }
 }
 

@@ -114,7 +114,7 @@ impl World {
             delay_max_us,
             slow_per_mille,
         );
-        let ledger = Ledger::new(run.clone());
+        let ledger = Ledger::new(run.clone(), network.clone());
         let log = Log::new(run.clone(), network.clone(), ledger.clone(), mutation);
         let level = Levels::BUILD.max;
         if !plan.runs_raft {
