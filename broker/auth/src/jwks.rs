@@ -71,7 +71,7 @@ impl Provider {
                 Ok(keys) => {
                     if keys.is_empty() && !has_failed {
                         tracing::warn!(
-                            "sasl.oauthbearer.jwks.endpoint.url has no RSA, P-256, P-384 or Ed25519 key for signatures, and is no file with a secret of at least 32 bytes; all tokens are refused"
+                            "sasl.oauthbearer.jwks.endpoint.url has no RSA, P-256, P-384 or Ed25519 key for signatures, and no usable secret (at least 32 bytes, from a file only); all tokens are refused"
                         );
                     }
                     has_failed = keys.is_empty();

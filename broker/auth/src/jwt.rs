@@ -30,7 +30,21 @@ pub struct Token {
     pub user: String,
     /// Seconds since 1970. Later than the time of the check.
     pub valid_until_s: i64,
+    /// `exp` with the tolerance for clocks.
+    tolerated_until_s: i64,
     pub claims: Map<String, Value>,
+}
+
+impl Token {
+    pub(crate) fn end_ms(&self) -> i64 {
+        self.valid_until_s.saturating_mul(1_000)
+    }
+
+    /// RabbitMQ counts the rest of a token's life in whole seconds from the login. The tolerance for clocks bounds that.
+    pub(crate) fn end_after_whole_seconds_ms(&self, login_ms: i64) -> i64 {
+        let end_ms = self.end_ms().saturating_add(login_ms % 1_000);
+        end_ms.min(self.tolerated_until_s.saturating_mul(1_000))
+    }
 }
 
 /// For the broker's log. A client is never told which.
@@ -167,10 +181,11 @@ impl Expected {
             .get("exp")
             .and_then(seconds)
             .ok_or(Rejected::Expired)?;
+        let tolerated_until_s = expiry.saturating_add(self.skew_s);
         let valid_until_s = if expiry > now_s {
             expiry
         } else {
-            expiry.saturating_add(self.skew_s)
+            tolerated_until_s
         };
         if valid_until_s <= now_s {
             return Err(Rejected::Expired);
@@ -203,6 +218,7 @@ impl Expected {
         Ok(Token {
             user: user.ok_or(Rejected::NoUser)?.to_owned(),
             valid_until_s,
+            tolerated_until_s,
             claims: claims.clone(),
         })
     }
@@ -222,6 +238,9 @@ impl Key {
             )
         };
         let point = || Some([vec![4], bytes("x")?, bytes("y")?].concat());
+        let may_verify = jwk.get("key_ops").is_none_or(|operations| {
+            (operations.as_array().into_iter().flatten()).any(|operation| operation == "verify")
+        });
         let material = match (text("kty")?, text("crv")) {
             _ if text("use").is_some_and(|purpose| purpose != "sig") => return None,
             ("RSA", _) => Material::Rsa {
@@ -231,7 +250,9 @@ impl Key {
             ("EC", Some("P-256")) => Material::P256(point()?),
             ("EC", Some("P-384")) => Material::P384(point()?),
             ("OKP", Some("Ed25519")) => Material::Ed25519(bytes("x")?),
-            ("oct", _) if source == Source::Local => Material::of_secret(&bytes("k")?)?,
+            ("oct", _) if source == Source::Local && may_verify => {
+                Material::of_secret(&bytes("k")?)?
+            }
             _ => return None,
         };
         Some(Self {

@@ -226,22 +226,14 @@ impl Security {
         let provider = origin.listener.provider.as_ref();
         let provider = provider.ok_or(Rejected::Listener)?;
         let token = provider.verify(token).await?;
-        // RabbitMQ counts the rest of a token's life in whole seconds from the login. The tolerance for clocks covers that.
-        let has_whole_seconds =
-            origin.listener.kind == Kind::Amqp && provider.settings.expected.skew_s > 0;
-        let late_ms = if has_whole_seconds {
-            wall_ms() % 1_000
+        let end_ms = if origin.listener.kind == Kind::Amqp {
+            token.end_after_whole_seconds_ms(wall_ms())
         } else {
-            0
+            token.end_ms()
         };
         Ok(Login::of(&self.image(), &token.user, Proof::Token)
             .with_grants(provider.settings.grants.read(&token.claims)?)
-            .until(
-                token
-                    .valid_until_s
-                    .saturating_mul(1_000)
-                    .saturating_add(late_ms),
-            ))
+            .until(end_ms))
     }
 
     /// Records the outcome. A failure returns after a delay that counts from `began`, which hides how long the check took.

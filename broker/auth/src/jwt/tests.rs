@@ -52,6 +52,25 @@ fn each_claim_is_checked() {
 }
 
 #[test]
+fn whole_seconds_from_the_login_never_pass_the_tolerance() {
+    for (life_s, skew_s, end_ms) in [(60, 30, 60_900), (60, 0, 60_000), (-29, 30, 1_000)] {
+        let expected = Expected {
+            audiences: Vec::new(),
+            issuer: None,
+            name_claim: "sub".into(),
+            skew_s,
+        };
+        let claims = json!({"sub": "ann", "exp": NOW + life_s});
+        let token = expected.check(claims.as_object().unwrap(), NOW).unwrap();
+        assert_eq!(
+            token.end_after_whole_seconds_ms(NOW * 1_000 + 900),
+            NOW * 1_000 + end_ms,
+            "{life_s} s with a skew of {skew_s} s"
+        );
+    }
+}
+
+#[test]
 fn only_a_signature_by_a_known_key_counts() {
     let issuer = Issuer::new("k1");
     assert_eq!(
@@ -105,6 +124,23 @@ fn a_secret_counts_only_from_a_file_and_if_it_is_as_long_as_the_hash() {
         };
         assert_eq!(verify(&secret), expected, "{length} bytes, {algorithm}");
         assert!(verify(&[8; 64]).is_err());
+    }
+}
+
+#[test]
+fn a_secret_for_another_purpose_verifies_nothing() {
+    let secret = [7; 32];
+    let token = signed_with_secret(&secret, "HS256", hmac::HMAC_SHA256);
+    for (field, value, verifies) in [
+        ("key_ops", json!(["sign", "verify"]), true),
+        ("key_ops", json!(["encrypt"]), false),
+        ("key_ops", json!("encrypt"), false),
+        ("use", json!("enc"), false),
+        ("alg", json!("A256KW"), false),
+    ] {
+        let key = json!({"kty": "oct", "k": URL_SAFE_NO_PAD.encode(secret), field: value});
+        let verified = verify_by(&json!({"keys": [key]}).to_string(), Source::Local, &token);
+        assert_eq!(verified.is_ok(), verifies, "{key}");
     }
 }
 
