@@ -86,6 +86,10 @@ pub(crate) enum Meaning {
 /// # Errors
 /// The number of the first line that is not `key = value`.
 pub(crate) fn parse(text: &str) -> Result<Keys, usize> {
+    written_keys(text).map(with_new_listener_keys)
+}
+
+fn written_keys(text: &str) -> Result<Keys, usize> {
     let mut keys = Keys::new();
     for (number, line) in stated_lines(text) {
         let (key, value) = line.split_once('=').ok_or(number)?;
@@ -102,14 +106,15 @@ pub(crate) fn parse(text: &str) -> Result<Keys, usize> {
         };
         keys.insert(key.to_owned(), value.to_owned());
     }
-    Ok(with_new_listener_keys(keys))
+    Ok(keys)
 }
 
-/// The number of the line that gives each key its value, by the key as it is written.
+/// The number of the line that gives each key of [`parse`] its value.
 pub(crate) fn key_lines(text: &str) -> BTreeMap<String, usize> {
-    stated_lines(text)
-        .filter_map(|(number, line)| Some((line.split_once('=')?.0.trim().to_owned(), number)))
-        .collect()
+    let has_tls = written_keys(text).is_ok_and(|keys| has_old_tls_listener(&keys));
+    let lines = stated_lines(text)
+        .filter_map(|(number, line)| Some((line.split_once('=')?.0.trim().to_owned(), number)));
+    respelled(lines.collect(), has_tls)
 }
 
 /// The lines that are neither empty nor a comment, with their numbers.
@@ -126,14 +131,22 @@ fn stated_lines(text: &str) -> impl Iterator<Item = (usize, &str)> {
 
 /// `management.listener.*` is the older spelling of `management.tcp.*` and `management.ssl.*`.
 fn with_new_listener_keys(mut keys: Keys) -> Keys {
-    let has_tls = keys
-        .remove("management.listener.ssl")
-        .is_some_and(|value| value == "true");
-    let family = if has_tls { "ssl" } else { "tcp" };
+    let has_tls = has_old_tls_listener(&keys);
+    keys.remove("management.listener.ssl");
     if has_tls {
         keys.entry("management.listener.port".to_owned())
             .or_insert_with(|| "15672".to_owned());
     }
+    respelled(keys, has_tls)
+}
+
+fn has_old_tls_listener(keys: &Keys) -> bool {
+    keys.get("management.listener.ssl")
+        .is_some_and(|value| value == "true")
+}
+
+fn respelled<T>(keys: BTreeMap<String, T>, has_tls: bool) -> BTreeMap<String, T> {
+    let family = if has_tls { "ssl" } else { "tcp" };
     let renamed = keys.into_iter().map(|(key, value)| {
         let key = match key.strip_prefix("management.listener.") {
             Some(rest) => match rest.strip_prefix("ssl_opts.") {

@@ -95,11 +95,23 @@ impl Origin {
         }
     }
 
-    /// In a file of keys, a remark of the result has the line of that key.
+    /// In a file of keys, a remark of the result has the line of that key. The name of a list stands for its first item.
     pub(super) fn of_key(&self, key: &str) -> Self {
-        let line = self.key_lines.as_ref().and_then(|lines| lines.get(key));
+        let prefix = format!("{key}.");
+        let line = self.key_lines.as_ref().and_then(|lines| {
+            let first_item = || {
+                let (item, line) = lines.range(prefix.clone()..).next()?;
+                item.starts_with(&prefix).then_some(line)
+            };
+            lines.get(key).or_else(first_item)
+        });
+        self.of_line(line.copied().unwrap_or(0))
+    }
+
+    /// In a file of keys, a remark of the result has that line.
+    pub(super) fn of_line(&self, key_line: usize) -> Self {
         Self {
-            key_line: line.copied().unwrap_or(0),
+            key_line,
             ..self.clone()
         }
     }

@@ -19,8 +19,10 @@ pub(super) fn read(
     text: &str,
 ) -> Result<Keys, Problem> {
     let origin = new.origin.clone();
-    let keys = rabbitmq_conf::parse(text)
-        .map_err(|line| origin.problem(field, format!("line {line} is not key = value")))?;
+    let keys = rabbitmq_conf::parse(text).map_err(|line| {
+        let reason = format!("line {line} is not key = value");
+        origin.of_line(line).problem(field, reason)
+    })?;
     if rabbitmq_conf::refuses_passwords(&keys) {
         return Err(origin.of_key("auth_mechanisms").problem(
             field,

@@ -123,6 +123,7 @@ pub(super) fn read_provider(
     copy(&mut ours, &["scopeClaims"], &listed(&provider.scope_claims));
     if let Some(claim) = provider.username_claim {
         ours["usernameClaim"] = claim.into();
+        let origin = origin.of_key("auth_oauth2.preferred_username_claims");
         all.remarks.push(origin.note(field, oauth::SHARED_NAMES));
     }
     // The brokers do not start without a Secret that the spec names, so the protection is not lost.

@@ -98,7 +98,7 @@ pub(super) fn meaning(keys: &Keys, key: &str, value: &str) -> Option<Meaning> {
                 Refused("the provider's keys decide the algorithms; remove the key")
             }
             ("signing_keys" | "default_key", _) => Refused(
-                "keys come only from the provider; set auth_oauth2.jwks_uri, and remove the key",
+                "keys come only from a key set; set auth_oauth2.jwks_uri, and remove the key",
             ),
             ("scope_aliases", _) => {
                 Refused("aliases are not provided; give the scopes to groups, and remove the key")

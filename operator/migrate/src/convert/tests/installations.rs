@@ -661,6 +661,14 @@ fn a_remark_about_a_key_of_a_configuration_names_its_line() {
     };
     let parts = [": z: ", ": default_pass: ", ": a: ", "no size of a volume"];
     assert_eq!(parts.map(line_of), [4, 6, 7, 0]);
-    let refused = refusal(&conf("\n\nheartbeat = often"));
-    assert!(refused.starts_with("in:3: "), "{refused}");
+    for line in [
+        "heartbeat = often",
+        "auth_mechanisms.1 = EXTERNAL",
+        "heartbeat",
+    ] {
+        let refused = refusal(&conf(&format!("\n\n{line}")));
+        assert!(refused.starts_with("in:3: "), "{refused}");
+    }
+    let respelled = crate::rabbitmq_conf::key_lines("\nmanagement.listener.port = 8080");
+    assert_eq!(respelled["management.tcp.port"], 2);
 }
