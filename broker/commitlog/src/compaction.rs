@@ -104,6 +104,8 @@ pub struct Compaction {
     /// Where the last of them ends.
     pub(crate) upto: Offset,
     pub(crate) start: Offset,
+    /// The first offset of each leader epoch that begins after `start`, in ascending order.
+    pub(crate) epoch_starts: Vec<Offset>,
     /// Below it each key is there once.
     pub(crate) clean_to: Offset,
     pub(crate) policy: Policy,

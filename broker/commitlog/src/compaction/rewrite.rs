@@ -155,9 +155,14 @@ impl Rewrite<'_> {
 
     /// The last batch of a producer tells its sequence. That of all tells where the log goes on: nothing may be
     /// behind it, and a follower without it would never reach the end.
+    ///
+    /// A follower learns where an epoch begins from its first batch. Without it, the follower would later lead with too
+    /// long an older epoch, and other replicas would keep uncommitted records of that epoch.
     fn is_needed(&self, header: &Header) -> bool {
         let last = self.means.producers.get(&header.producer_id);
+        let epoch_starts = &self.task.epoch_starts;
         header.next_offset() == self.task.upto
+            || epoch_starts.binary_search(&header.base_offset).is_ok()
             || (header.is_idempotent() && last == Some(&header.last_offset()))
     }
 }

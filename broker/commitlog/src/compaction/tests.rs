@@ -161,6 +161,29 @@ fn tombstone_goes_when_it_has_stayed_its_time_after_the_first_pass() {
 }
 
 #[test]
+fn a_copy_of_a_compacted_log_ends_each_epoch_where_the_original_does() {
+    let dirs = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    let [mut log, mut copy] = dirs.each_ref().map(|dir| open(dir.path(), config()));
+    for epochs in [[2, 2, 3, 3], [5, 5, 5, 5]] {
+        for epoch in epochs {
+            let mut builder = Builder::new(log.end_offset()).leader_epoch(model::Epoch(epoch));
+            builder.push(1, Some(b"a"), Some(b"1"));
+            log.append(&[builder.build().unwrap()]).unwrap();
+        }
+        close_segment(&mut log);
+        assert!(compact(&mut log, 10));
+    }
+    assert_eq!(offsets(&mut log), [7]);
+    let runs = log.read(Offset(0), 1 << 20).unwrap().into_iter();
+    for batch in runs.flat_map(|run| model::batch::split(run).unwrap()) {
+        copy.append(&[batch.bytes]).unwrap();
+    }
+    for (epoch, end) in [(2, 2), (3, 4), (5, 8)] {
+        assert_eq!(copy.reader().epoch_end(model::Epoch(epoch)).1, Offset(end));
+    }
+}
+
+#[test]
 fn last_batch_of_a_producer_stays_without_its_records() {
     let dir = tempfile::tempdir().unwrap();
     let mut log = open(dir.path(), config());

@@ -63,6 +63,10 @@ impl Log {
             segments,
             upto: end,
             start: self.start_offset(),
+            epoch_starts: (self.shared().epochs().entries().iter())
+                .map(|(_, start)| *start)
+                .filter(|start| *start > self.start_offset())
+                .collect(),
             clean_to,
             policy,
             segment_bytes: self.config.segment_bytes,
