@@ -236,6 +236,9 @@ impl Local {
         (now_ms, deadline_ms): (i64, i64),
         token: Token,
     ) -> Admission {
+        if self.lacks_producers().is_some() && self.machine.awaits_producer(&batch.header, now_ms) {
+            return self.turn_away(&batch.header, Refusal::NotLeader, now_ms);
+        }
         if batch.header.is_held()
             && let Err(error) = self.begin_holding()
         {

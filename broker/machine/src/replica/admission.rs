@@ -5,6 +5,10 @@ use model::{Epoch, Offset, batch::Header};
 use super::transactions::{OPEN_MAX, Verification, Writer};
 use super::{Ack, Replica, Token, missed::KEPT_MS, producers::Known};
 
+/// How long after its election a leader waits for the producers of tiered records. An outage of the object store must
+/// not stop the clients for longer.
+const PRODUCERS_WAIT_MS: i64 = 5000;
+
 /// What becomes of a batch.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Admission {
@@ -247,6 +251,14 @@ impl Replica {
         let expected = self.expected(header);
         self.missed.note_refused(header, expected, &why, now_ms);
         Admission::Refused(why)
+    }
+
+    /// Whether a leader that lacks older producers should have this batch sent again: it may be the retry of one of them.
+    pub fn awaits_producer(&self, header: &Header, now_ms: i64) -> bool {
+        let elected_ms = self.leading.as_ref().map(|leading| leading.elected_ms);
+        elected_ms.is_some_and(|at| now_ms < at.saturating_add(PRODUCERS_WAIT_MS))
+            && !header.is_control()
+            && matches!(self.producers.check(header), Ok(Known::First))
     }
 
     /// A mirror may know a producer of its source under the id of this batch.

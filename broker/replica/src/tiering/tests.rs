@@ -4,7 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use machine::replica::{Ack, Admission, Membership, Rules};
+use machine::replica::{Ack, Admission, Membership, Refusal, Rules};
 use model::archive::ObjectName;
 use model::batch::{Batch, Builder};
 use model::{BrokerId, Epoch, TopicId, TopicPartition};
@@ -180,7 +180,7 @@ fn a_new_leader_continues_the_log_of_the_store() {
         local.assign(led_by(2, 5), RULES, None, 0);
         assert_eq!(range(&local), kept, "{stored:?}");
         let next = Batch::parse(&batch(50)).unwrap();
-        let admission = local.admit(next, Ack::Leader, 0, 0, 0);
+        let admission = local.admit(next, Ack::Leader, 5000, 0, 0);
         assert!(
             matches!(admission, Admission::Write { base_offset, .. } if base_offset.0 == kept.1)
         );
@@ -219,6 +219,28 @@ fn a_replica_that_started_over_asks_for_its_producers_until_it_has_stored_them()
     assert_eq!(local.lacks_producers(), None);
     let known = local.machine().producers().active().map(|known| known.id);
     assert_eq!(Vec::from_iter(known), [2, 3]);
+}
+
+#[test]
+fn an_emptied_leader_waits_a_while_for_the_producer_of_a_retry() {
+    let retry = Batch::parse(&batch(5)).unwrap();
+    for store_answers in [true, false] {
+        let directory = tempfile::tempdir().unwrap();
+        let mut local = follower(directory.path());
+        local.set_tier(tier(0, 6, 3));
+        local.assign(led_by(2, 4), RULES, None, 0);
+        let admit =
+            |local: &mut Local, now_ms| local.admit(retry.clone(), Ack::InSync, now_ms, 9000, 0);
+        assert_eq!(admit(&mut local, 1), Admission::Refused(Refusal::NotLeader));
+        if store_answers {
+            let mut older = Producers::default();
+            older.observe(&retry.header);
+            local.inherit(older, Offset(6));
+            assert!(matches!(admit(&mut local, 2), Admission::Duplicate(_)));
+        } else {
+            assert!(matches!(admit(&mut local, 5000), Admission::Write { .. }));
+        }
+    }
 }
 
 #[test]
