@@ -63,6 +63,7 @@ impl World {
             let told = session
                 .entries
                 .get(&partition)
+                .filter(|e| e.standing.epoch == standing.epoch)
                 .map_or(Offset::UNKNOWN, |e| e.told);
             let entry = Entry {
                 standing,

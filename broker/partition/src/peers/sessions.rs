@@ -196,9 +196,11 @@ impl Sessions {
                 state.entries.remove(&partition);
             }
             for (partition, standing) in request.changed {
+                // The follower drops an answer of an older epoch, and with it that watermark.
                 let told = state
                     .entries
                     .get(&partition)
+                    .filter(|e| e.standing.epoch == standing.epoch)
                     .map_or(Offset::UNKNOWN, |e| e.told);
                 let had_files = state.entries.get(&partition).is_some_and(|e| {
                     e.had_files && e.standing.position.next == standing.position.next

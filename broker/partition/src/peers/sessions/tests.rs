@@ -127,3 +127,23 @@ async fn a_follower_gets_old_batches_as_file_ranges_unless_it_asks_again_or_send
     cluster.tune(1, &switched_off);
     assert_eq!(sizes(&ask(&sessions, &handle, true).await), (0, in_files));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_follower_gets_the_watermark_again_in_a_new_epoch() {
+    let cluster = Cluster::start(1).await;
+    let partition = cluster.topic(&[1], &[]).await;
+    let leads = |s: &crate::Status| s.role == Role::Leader;
+    let handle = cluster.until(1, partition, leads).await;
+    let config = Config::default();
+    let background = broker_runtime::background::Background::default();
+    let throttles = Arc::new(Throttles::new(config.throttle_window_seconds, &background));
+    let sessions = Sessions::new(BrokerId(1), &config, cluster.roster(1), throttles);
+    assert_eq!(ask(&sessions, &handle, true).await.len(), 1);
+
+    let epoch = handle.status().leader_epoch;
+    cluster.fence(1).await;
+    cluster.register(1).await;
+    let leads_again = |s: &crate::Status| leads(s) && s.leader_epoch > epoch;
+    let handle = cluster.until(1, partition, leads_again).await;
+    assert_eq!(ask(&sessions, &handle, false).await.len(), 1);
+}
