@@ -87,7 +87,7 @@ impl Producer {
     }
 
     pub(crate) fn is_idle(&self) -> bool {
-        self.under_way.is_empty()
+        self.under_way.is_empty() && (!self.idempotent || self.acknowledged >= self.sent_upto())
     }
 
     fn batch(&self, index: usize, first: u64, count: u64) -> Batch {

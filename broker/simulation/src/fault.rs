@@ -100,7 +100,9 @@ impl World {
     /// Whether everybody else has, on a disk, what this one has.
     fn may_lose(&self, n: NodeId) -> bool {
         let broker = self.nodes[n].broker();
-        let needed = |p: &Partition| p.isr.contains(&broker) && p.isr.len() == 1;
+        let is_last_candidate =
+            |p: &Partition| p.isr.is_empty() && p.reserves().as_slice() == [broker];
+        let needed = |p: &Partition| p.isr == [broker] || is_last_candidate(p);
         let well = self.nodes.iter().all(|node| {
             node.is_up() && !node.is_paused(self.now_us) && !node.disk.is_full() && !node.closing
         });

@@ -70,9 +70,13 @@ impl World {
         }
         for up in self.up.borrow().values() {
             let groups = up.groups.clone();
-            if up.group().is_some_and(|group| !group.progress().is_empty()) {
+            if let Some(group) = up.group().filter(|group| !group.progress().is_empty()) {
                 self.run.count("handed over");
-                process::spawn(up.process, async move { groups.hand_over().await });
+                process::spawn(up.process, async move {
+                    groups.hand_over().await;
+                    // A real broker stops here. This one stays, and refuses writes until another takes the leadership.
+                    group.hand_over();
+                });
             }
         }
     }
