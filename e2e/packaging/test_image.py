@@ -17,6 +17,7 @@ from typing import Any
 
 import pytest
 from commands import IMAGE, MILLRACE, ROOT, USER, contained, refusal, run, server, succeeds
+from docker.utils import exclude_paths
 
 BUILD = ROOT / "charts/image/build"
 WORKSPACE = tomllib.loads((ROOT / "Cargo.toml").read_text())["workspace"]
@@ -173,14 +174,34 @@ def test_the_dockerfile_has_the_settings_of_the_archive(archive: Path) -> None:
     assert int(final["USER"].split(":")[0]) > 0
 
 
+def in_context(root: Path) -> set[str]:
+    """The paths below `root` that Docker sends to a build, by this repository's .dockerignore."""
+    patterns = [line for line in (ROOT / ".dockerignore").read_text().splitlines() if line and not line.startswith("#")]
+    return set(exclude_paths(str(root), patterns))
+
+
+def sources(*folders: str) -> set[str]:
+    listed = run("git", "ls-files", "--cached", "--others", "--exclude-standard", *folders, cwd=ROOT).splitlines()
+    return {file for file in listed if (ROOT / file).exists()}
+
+
+def test_the_build_context_has_every_file_of_the_workspace() -> None:
+    assert sources(".cargo", "Cargo.toml", "Cargo.lock", *WORKSPACE["members"]) - in_context(ROOT) == set()
+
+
+def test_the_build_context_has_no_build_output(tmp_path: Path) -> None:
+    for folder in ("target", "broker/model/fuzz/target", "broker/model/src"):
+        (tmp_path / folder).mkdir(parents=True)
+        (tmp_path / folder / "file").touch()
+    assert {path for path in in_context(tmp_path) if path.endswith("/file")} == {"broker/model/src/file"}
+
+
 def test_the_dockerfile_assembles_the_file_system_of_the_archive(unpacked: Path, tmp_path: Path) -> None:
     """Runs the build stage's command on what .dockerignore lets through, with the binary under test in place of cargo's."""
     build, final = map(dict, stages())
     context = tmp_path / "context"
     context.mkdir()
-    allowed = [line[1:] for line in (ROOT / ".dockerignore").read_text().splitlines() if line.startswith("!")]
-    files = run("git", "ls-files", "--cached", "--others", "--exclude-standard", *allowed, cwd=ROOT).splitlines()
-    run("cp", "--parents", "--target-directory", context, *(file for file in files if (ROOT / file).exists()), cwd=ROOT)
+    run("cp", "--parents", "--target-directory", context, *(sources() & in_context(ROOT)), cwd=ROOT)
     for needed in ["Cargo.toml", "Cargo.lock", *(f"{member}/Cargo.toml" for member in WORKSPACE["members"])]:
         assert (context / needed).exists()
 
