@@ -53,7 +53,7 @@ pub struct Levels {
 
 impl Levels {
     /// Those of this build.
-    pub const BUILD: Self = Self { min: 1, max: 10 };
+    pub const BUILD: Self = Self { min: 1, max: 11 };
 
     pub fn contains(self, level: i16) -> bool {
         (self.min..=self.max).contains(&level)
