@@ -17,9 +17,9 @@ use model::{
 
 use crate::{
     event::{Attempt, Connection, Event, Job, NodeId},
-    ledger::{self, Value, value},
     node::Node,
     quorum::place,
+    record::{self, Value, value},
     transactions,
     world::World,
 };
@@ -100,7 +100,7 @@ impl Producer {
             let value = value(index, number);
             // Sizes differ: batches end anywhere in a sector.
             let size = usize::try_from(number * 131 % 700).unwrap();
-            ledger::push(&mut builder, value, size);
+            record::push(&mut builder, value, size);
         }
         Batch::parse(&builder.build().unwrap()).unwrap()
     }

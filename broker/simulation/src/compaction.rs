@@ -11,6 +11,8 @@ use replica::CompactionTask;
 
 use crate::Mutation;
 use crate::event::{Event, Job, NodeId};
+use crate::node::Node;
+use crate::quorum::place;
 use crate::world::World;
 
 /// Markers go soon, so that replicas copy logs that have lost some.
@@ -42,9 +44,26 @@ impl World {
     pub(crate) fn schedule_compaction(&mut self) {
         let after = self.plan.dice.between(5_000, 100_000);
         self.later(after, Event::Compact);
-        let n = self.plan.dice.index(self.nodes.len());
-        for partition in Vec::from_iter(self.nodes[n].hosted.keys().copied()) {
-            self.job(n, Job::Compact { partition });
+        self.stall_cleaner();
+        for _ in 0..self.nodes.len() - 1 {
+            let n = self.plan.dice.index(self.nodes.len());
+            if self.now_us >= self.nodes[n].cleans_from_us {
+                for partition in Vec::from_iter(self.nodes[n].hosted.keys().copied()) {
+                    self.job(n, Job::Compact { partition });
+                }
+            }
+        }
+    }
+
+    /// A leader's cleaner falls far behind those of its followers. One cleaner stalls at a time.
+    fn stall_cleaner(&mut self) {
+        let is_stalled = |node: &Node| self.now_us < node.cleans_from_us;
+        if !self.is_rough() || self.nodes.iter().any(is_stalled) || !self.plan.dice.chance(300) {
+            return;
+        }
+        if let Some(leader) = self.state_of(self.partitions()[0]).leader {
+            let stall_us = self.plan.dice.between(1_000_000, 10_000_000);
+            self.nodes[place(leader)].cleans_from_us = self.now_us + stall_us;
         }
     }
 
@@ -70,6 +89,9 @@ impl World {
             None => {
                 let task = hosted.local.begin_compaction(now_ms, now_ms)?;
                 hosted.compacting = task.map(|task| Compacting::Begun(Box::new(task)));
+                if hosted.compacting.is_some() {
+                    self.check_outcomes(n, partition);
+                }
             }
             Some(Compacting::Begun(task)) => {
                 hosted.compacting = run(*task, self.mutation)?.map(Compacting::Written);

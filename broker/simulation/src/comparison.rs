@@ -7,9 +7,9 @@ use model::batch::{self, Batch};
 use model::{Offset, TopicPartition};
 
 use crate::client::Producer;
-use crate::ledger::{self, Value};
 use crate::node::Hosted;
 use crate::quorum::place;
+use crate::record::{self, Value};
 use crate::transactions::Transactor;
 use crate::world::World;
 
@@ -41,26 +41,37 @@ impl World {
 
     pub(crate) fn compare(&mut self) {
         for partition in self.partitions() {
-            let replicas = self.replicas_of(partition);
-            let starts = replicas
-                .iter()
-                .map(|hosted| hosted.local.log().start_offset());
-            let tier = self.quorum.image().archive.tier(partition);
-            let start = tier.map_or_else(|| starts.max().unwrap_or_default(), |tier| tier.start);
-            let logs = replicas.iter().map(|hosted| {
-                let local = batches(hosted, start.max(hosted.local.log().start_offset()));
-                let local = local.map_err(|error| format!("is unreadable: {error}"))?;
-                match tier {
-                    Some(tier) => self.store.join(tier, &hosted.local, local),
-                    None => Ok(local),
-                }
-            });
+            let start = self.start_of(partition);
+            let replicas = self.replicas_of(partition).into_iter();
+            let logs = replicas.map(|hosted| self.whole_log(partition, hosted, start));
             match logs.collect::<Result<Vec<_>, String>>() {
                 Ok(logs) => self.compare_logs(partition, start, logs),
                 Err(how) => self
                     .ledger
                     .broken(format!("[I10] a replica of {partition} {how}")),
             }
+        }
+    }
+
+    /// Every replica has the records from this offset on, if need be in the store.
+    pub(crate) fn start_of(&self, partition: TopicPartition) -> Offset {
+        let replicas = self.replicas_of(partition).into_iter();
+        let starts = replicas.map(|hosted| hosted.local.log().start_offset());
+        let tier = self.quorum.image().archive.tier(partition);
+        tier.map_or_else(|| starts.max().unwrap_or_default(), |tier| tier.start)
+    }
+
+    pub(crate) fn whole_log(
+        &self,
+        partition: TopicPartition,
+        hosted: &Hosted,
+        start: Offset,
+    ) -> Result<Vec<Batch>, String> {
+        let local = batches(hosted, start.max(hosted.local.log().start_offset()));
+        let local = local.map_err(|error| format!("is unreadable: {error}"))?;
+        match self.quorum.image().archive.tier(partition) {
+            Some(tier) => self.store.join(tier, &hosted.local, local),
+            None => Ok(local),
         }
     }
 
@@ -87,7 +98,7 @@ impl World {
         }
         let is_idempotent = |index: usize| self.producers.get(index).is_some_and(|p| p.idempotent);
         for log in logs {
-            let records = log.iter().flat_map(ledger::records);
+            let records = log.iter().flat_map(record::records);
             let values: BTreeMap<Offset, Value> = records.filter(|(at, _)| *at >= start).collect();
             self.ledger
                 .drained(partition, start, &values, self.plan.compacts, is_idempotent);

@@ -197,6 +197,7 @@ impl World {
                 Some(partition)
             }
             Job::MaintainTier { partition } => {
+                self.note_committed(n, partition);
                 self.maintain_tier(n, partition, now_ms);
                 Some(partition)
             }
@@ -209,6 +210,7 @@ impl World {
                 Some(partition)
             }
             Job::Compact { partition } => {
+                self.note_committed(n, partition);
                 self.compact(n, partition, now_ms);
                 None
             }
@@ -301,6 +303,7 @@ impl World {
                 }
                 self.act(n, partition, effects);
                 self.applied(n, leader, session, partition, used);
+                self.interrupt_copy(n, leader, partition);
                 Some(partition)
             }
             Job::Synced {
@@ -542,6 +545,7 @@ impl World {
             self.ledger
                 .leads(partition, shown.epoch, (n, life), shown.high_watermark);
         }
+        self.note_committed(n, partition);
         self.check_local_start(n, partition);
         for (attempt, outcome) in answers {
             // Where the seed's files lie is another place each time.

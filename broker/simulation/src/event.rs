@@ -180,6 +180,8 @@ pub(crate) enum Event {
     MaintainTier,
     // What goes wrong.
     Fault,
+    /// A leader dies while a replica copies its older records.
+    Depose(NodeId),
     Resume(NodeId),
     Restart(NodeId),
     Mend(Wound),

@@ -9,7 +9,7 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use machine::metadata::image::Partition;
-use model::Offset;
+use model::{Offset, TopicPartition};
 
 use crate::{
     event::{Asked, Event, Job, NodeId, Wound},
@@ -22,6 +22,8 @@ use crate::{
 const APART_US: u64 = 700_000;
 /// A loss that may not come for so long is called off.
 const PLANNED_US: u64 = 6_000_000;
+/// A replica that lacks this many committed records is copying an older part of the log.
+const FAR_BEHIND: i64 = 30;
 
 /// What may be lost for good.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -76,6 +78,7 @@ impl World {
             self.fault_us = self.now_us;
         }
         match drawn {
+            0..18 if self.plan.has_absences && self.plan.dice.chance(400) => self.keep_away(n),
             0..18 => self.kill(n),
             18..34 => self.cut_power(n),
             34..39 => self.plan_loss(Loss::Disk, n),
@@ -117,6 +120,46 @@ impl World {
 
     /// The process dies; what it wrote is in the page cache.
     fn kill(&mut self, n: NodeId) {
+        let after = self.plan.dice.between(10_000, 3_000_000);
+        self.kill_for(n, after);
+    }
+
+    /// One broker at a time is away for longer than every retention: its process is dead, or it stands still.
+    fn keep_away(&mut self, n: NodeId) {
+        if self.now_us < self.away_until_us || !self.nodes[n].is_up() {
+            return;
+        }
+        self.count("long absence");
+        let after = self.plan.dice.between(4_000_000, 10_000_000);
+        self.away_until_us = self.now_us + after;
+        match self.plan.dice.chance(700) {
+            true => self.kill_for(n, after),
+            false => self.pause_for(n, after),
+        }
+    }
+
+    /// Now and then a replica that is far behind has to go on with another leader, mostly in the middle of a transaction.
+    pub(crate) fn interrupt_copy(&mut self, n: NodeId, leader: NodeId, at: TopicPartition) {
+        let local = &self.nodes[n].hosted[&at].local;
+        let committed = self.ledger.committed_upto(at).unwrap_or_default();
+        let is_far_behind = committed.0 - local.log().end_offset().0 >= FAR_BEHIND;
+        let open = local.machine().producers().transactions().open();
+        let per_mille = if open.is_empty() { 20 } else { 150 };
+        if is_far_behind && self.is_rough() && self.plan.dice.chance(per_mille) {
+            self.later(0, Event::Depose(leader));
+        }
+    }
+
+    pub(crate) fn depose(&mut self, n: NodeId) {
+        if !self.is_quiet() {
+            self.count("leader changed during a copy");
+            self.fault_us = self.now_us;
+            let after = self.plan.dice.between(10_000, 700_000);
+            self.kill_for(n, after);
+        }
+    }
+
+    fn kill_for(&mut self, n: NodeId, after: u64) {
         if !self.nodes[n].is_up() {
             return;
         }
@@ -125,7 +168,6 @@ impl World {
         self.nodes[n].stop();
         self.nodes[n].left = commitlog::Shutdown::Unclean;
         self.hang_up(n);
-        let after = self.plan.dice.between(10_000, 3_000_000);
         self.later(after, Event::Restart(n));
     }
 
@@ -198,11 +240,15 @@ impl World {
     }
 
     fn pause(&mut self, n: NodeId) {
+        let after = self.plan.dice.between(50_000, 3_000_000);
+        self.pause_for(n, after);
+    }
+
+    fn pause_for(&mut self, n: NodeId, after: u64) {
         if !self.nodes[n].is_up() || self.nodes[n].is_paused(self.now_us) {
             return;
         }
         self.count("pause");
-        let after = self.plan.dice.between(50_000, 3_000_000);
         self.note(|| format!("{n} stands still for {after}"));
         self.nodes[n].paused_until_us = self.now_us + after;
         self.later(after, Event::Resume(n));

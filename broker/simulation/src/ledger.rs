@@ -9,34 +9,15 @@ use std::collections::BTreeMap;
 use model::{Epoch, Offset, TopicPartition, batch};
 
 use crate::event::NodeId;
+use crate::record::{Value, is_tombstone, key_of, records};
 use crate::transactions;
-
-/// A record, as told from every other: its producer in the upper half, its number in the lower.
-pub(crate) type Value = u64;
-
-pub(crate) fn value(producer: usize, number: u64) -> Value {
-    ((producer as u64) << 40) | number
-}
-
-/// Each producer writes a few keys of its own again and again.
-pub(crate) fn key_of(value: Value) -> Value {
-    (value >> 40 << 40) | (value % 8)
-}
-
-/// Appends a record that begins with `value`, and has `size` more bytes.
-pub(crate) fn push(builder: &mut batch::Builder, value: Value, size: usize) {
-    let body = [&value.to_be_bytes()[..], &vec![b'v'; size]].concat();
-    builder.push(
-        1_700_000_000_000,
-        Some(&key_of(value).to_be_bytes()),
-        Some(&body),
-    );
-}
 
 #[derive(Debug, Default)]
 pub(crate) struct Ledger {
     acknowledged: BTreeMap<(TopicPartition, Offset), Value>,
     observed: BTreeMap<(TopicPartition, Offset), Value>,
+    /// `observed` has every committed record below this offset, unless it was deleted first.
+    committed_upto: BTreeMap<TopicPartition, Offset>,
     /// Somebody asked for what is before to be deleted.
     deleted: BTreeMap<TopicPartition, Offset>,
     /// See [`Self::forget`].
@@ -94,6 +75,28 @@ impl Ledger {
                 ));
             }
         }
+    }
+
+    /// A leader has committed the next batch.
+    pub(crate) fn committed(&mut self, at: TopicPartition, batch: &batch::Batch) {
+        self.observed(at, batch);
+        self.committed_upto.insert(at, batch.header.next_offset());
+    }
+
+    /// `None` after an unclean election, because two leaders may then commit different records.
+    pub(crate) fn committed_upto(&self, at: TopicPartition) -> Option<Offset> {
+        let upto = self.committed_upto.get(&at).copied().unwrap_or_default();
+        (!self.forgotten.contains_key(&at)).then_some(upto)
+    }
+
+    /// The records that were committed from `start` on, with those of aborted transactions.
+    pub(crate) fn history(
+        &self,
+        at: TopicPartition,
+        start: Offset,
+    ) -> impl Iterator<Item = (Offset, Value)> {
+        let records = self.observed.range((at, start)..=(at, Offset(i64::MAX)));
+        records.map(|((_, offset), value)| (*offset, *value))
     }
 
     /// Behind the last record of which a producer was told.
@@ -158,11 +161,14 @@ impl Ledger {
         is_compacted: bool,
         idempotent: impl Fn(usize) -> bool,
     ) {
-        let newest: BTreeMap<Value, Offset> = log.iter().map(|(at, v)| (key_of(*v), *at)).collect();
+        // The final reading checks that a key whose tombstone is gone has no value.
+        let mut newest = BTreeMap::new();
+        newest.extend(self.history(at, start).map(|(at, v)| (key_of(v), at)));
         // The transactors check their own records, because compaction also removes aborted ones.
         let may_be_compacted = |offset: &Offset, value: Value| {
             is_compacted
                 && (newest.get(&key_of(value)) > Some(offset)
+                    || is_tombstone(value)
                     || value >> 40 >= transactions::FIRST as u64)
         };
         let mut promised = self
@@ -188,7 +194,10 @@ impl Ledger {
             ));
         }
         let mut last: BTreeMap<usize, Value> = BTreeMap::new();
-        for (offset, value) in log {
+        // Compaction may have removed one of two equal records.
+        let mut all = log.clone();
+        all.extend(self.history(at, start));
+        for (offset, value) in &all {
             let producer = usize::try_from(value >> 40).unwrap();
             if !idempotent(producer) {
                 continue;
@@ -202,7 +211,7 @@ impl Ledger {
                     "[I6] {value:x} at {at} {offset} comes behind {:x}",
                     before.unwrap_or_default()
                 ));
-            } else if before.is_some_and(|b| b + 1 != *value) && !is_compacted && !follows_loss {
+            } else if before.is_some_and(|b| b + 1 != *value) && !follows_loss {
                 self.broken(format!(
                     "[I6] {value:x} at {at} {offset} leaves a gap behind {:x}",
                     before.unwrap_or_default()
@@ -210,16 +219,4 @@ impl Ledger {
             }
         }
     }
-}
-
-/// Offsets and values of a batch.
-pub(crate) fn records(batch: &batch::Batch) -> Vec<(Offset, Value)> {
-    let records = batch.records().filter(|_| !batch.header.is_control());
-    let read = records.map(|record| {
-        let record = record.unwrap();
-        let bytes = record.value.unwrap();
-        let value = u64::from_be_bytes(*bytes.first_chunk().unwrap());
-        (record.offset, value)
-    });
-    read.collect()
 }

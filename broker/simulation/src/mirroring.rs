@@ -15,8 +15,8 @@ use replica::Local;
 
 use crate::dice::Dice;
 use crate::event::{Event, Job, NodeId};
-use crate::ledger;
 use crate::quorum::place;
+use crate::record;
 use crate::world::World;
 
 /// The number of the source's records in the ledger. No client has it.
@@ -66,8 +66,8 @@ impl Source {
                 self.sequence += 1;
                 Builder::new(offset).producer(1000, 0, self.sequence - 1)
             };
-            let value = ledger::value(SOURCE, self.batches.len() as u64);
-            ledger::push(&mut builder, value, dice.index(700));
+            let value = record::value(SOURCE, self.batches.len() as u64);
+            record::push(&mut builder, value, dice.index(700));
             builder.build().unwrap()
         };
         self.batches.push(Batch::parse(&bytes).unwrap());
@@ -255,7 +255,7 @@ fn compare(local: &Local, source: &[Batch], end: Offset) -> Result<(), String> {
         .batches(start, |batch| log.push(batch.clone()));
     read.map_err(|error| format!("is unreadable: {error}"))?;
     let is_of_source = |batch: &Batch| {
-        ledger::records(batch)
+        record::records(batch)
             .iter()
             .any(|(_, value)| *value >> 40 == SOURCE as u64)
     };

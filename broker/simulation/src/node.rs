@@ -50,6 +50,8 @@ pub(crate) struct Node {
     pub summaries: Summaries,
     pub skew_ms: i64,
     pub paused_until_us: u64,
+    /// Its cleaner does nothing until then.
+    pub cleans_from_us: u64,
     /// What came while it was paused.
     pub deferred: Vec<Event>,
     /// It hands over and then stops.
@@ -119,6 +121,7 @@ impl Node {
             left: Shutdown::Unclean,
             skew_ms,
             paused_until_us: 0,
+            cleans_from_us: 0,
             deferred: Vec::new(),
             closing: false,
             applied: 0,

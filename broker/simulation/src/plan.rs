@@ -30,7 +30,9 @@ pub(crate) struct Plan {
     pub(crate) loss_per_mille: u64,
     /// Milliseconds between faults, about.
     pub(crate) fault_every_ms: u64,
-    /// Milliseconds of faults, before everything is mended.
+    /// Milliseconds before the first fault and the first move. Compaction removes markers only in a sound cluster.
+    pub(crate) calm_ms: u64,
+    /// Milliseconds until everything is mended.
     pub(crate) rough_ms: u64,
     /// Milliseconds that each node's clock is ahead.
     pub(crate) skew_max_ms: u64,
@@ -42,6 +44,8 @@ pub(crate) struct Plan {
     pub(crate) reassigns: bool,
     /// The topic is compacted, and no record is deleted by offset.
     pub(crate) compacts: bool,
+    /// Brokers stay away for longer than every retention. The faults go on for longer then.
+    pub(crate) has_absences: bool,
     /// The topic is tiered. That needs level 10 and no compaction.
     pub(crate) tiers: bool,
     /// The topic is a mirror until it is promoted. That needs level 10.
@@ -62,8 +66,17 @@ impl Plan {
             Promise::TwoInMemory => 2,
         };
         let nodes = 3 + dice.index(3);
+        let has_absences = dice.chance(400);
+        let compacts = seed % 5 < 2;
+        let calm_ms = if compacts && dice.chance(600) {
+            4_000
+        } else {
+            1_000
+        };
         Self {
             nodes,
+            calm_ms,
+            has_absences,
             partitions: if dice.chance(300) { 2 } else { 1 },
             promise,
             in_sync_min,
@@ -73,12 +86,12 @@ impl Plan {
             delay_max_us: dice.one_of(&[1_000, 10_000, 80_000]).unwrap_or(1_000),
             loss_per_mille: dice.one_of(&[0, 0, 5, 50]).unwrap_or(0),
             fault_every_ms: dice.one_of(&[150, 400, 1_000]).unwrap_or(400),
-            rough_ms: dice.between(4_000, 12_000),
+            rough_ms: calm_ms + dice.between(3_000, 11_000) + 6_000 * u64::from(has_absences),
             skew_max_ms: dice.one_of(&[0, 50, 60_000]).unwrap_or(0),
             transactions: (seed % 3 == 2).then_some(!seed),
             compares_logs: seed % 2 == 1,
             reassigns: nodes > 3 && seed % 7 < 4,
-            compacts: seed % 5 < 2,
+            compacts,
             tiers: seed % 2 == 1 && seed % 5 > 2,
             mirrors: false,
             dice,

@@ -19,7 +19,7 @@ use replica::Local;
 use crate::Mutation;
 use crate::dice::Dice;
 use crate::event::{Attempt, Connection, Event, NodeId};
-use crate::ledger::{self, Value, value};
+use crate::record::{self, Value, value};
 use crate::world::World;
 
 /// The producer index of the first transactor, in attempts and values.
@@ -90,6 +90,10 @@ impl Transactor {
                 .stored
                 .as_ref()
                 .is_none_or(|stored| stored.status.is_idle())
+    }
+
+    pub(crate) fn has_committed(&self, value: Value) -> bool {
+        self.committed.contains(&value)
     }
 
     fn run(&mut self, command: Command, now_ms: i64) -> Option<Result<Reply, txn::Error>> {
@@ -197,7 +201,7 @@ impl Transactor {
             let mut builder = Builder::default()
                 .producer(producer.id, producer.epoch, self.sequence)
                 .transactional();
-            ledger::push(&mut builder, value, 200);
+            record::push(&mut builder, value, 200);
             self.send(&builder.build().unwrap(), None);
             self.written.push(value);
             self.next_value += 1;
@@ -263,7 +267,7 @@ impl Transactor {
             if !batch.header.is_transactional() {
                 continue;
             }
-            for (offset, value) in ledger::records(&batch) {
+            for (offset, value) in record::records(&batch) {
                 let is_shown = filter.shows(&batch.header);
                 if is_shown != self.committed.contains(&value) {
                     return Err(format!(
@@ -408,6 +412,20 @@ impl World {
         }
     }
 
+    /// A replica may have given a transaction the wrong outcome. Its compaction would remove the evidence.
+    pub(crate) fn check_outcomes(&mut self, n: NodeId, partition: TopicPartition) {
+        let local = &self.nodes[n].hosted[&partition].local;
+        for transactor in self
+            .transactors
+            .iter()
+            .filter(|of| of.partition == partition)
+        {
+            if let Err(violation) = transactor.check(local, Offset(0), self.mutation) {
+                self.ledger.broken(format!("{violation} on node {n}"));
+            }
+        }
+    }
+
     /// At the end, every replica shows the committed records that were not deleted, once and in order.
     pub(crate) fn compare_transactions(&mut self) {
         for transactor in &self.transactors {
@@ -427,9 +445,11 @@ impl World {
                 match transactor.check(local, Offset(0), self.mutation) {
                     Ok((shown, _)) if self.plan.compacts => {
                         let newest = |values: &mut dyn Iterator<Item = &Value>| {
-                            BTreeMap::from_iter(
-                                values.map(|value| (ledger::key_of(*value), *value)),
-                            )
+                            let mut newest = BTreeMap::from_iter(
+                                values.map(|value| (record::key_of(*value), *value)),
+                            );
+                            newest.retain(|_, value| !record::is_tombstone(*value));
+                            newest
                         };
                         let (found, wanted) = (
                             newest(&mut shown.iter()),
@@ -437,7 +457,7 @@ impl World {
                         );
                         if found != wanted || !shown.is_sorted_by(|one, next| one < next) {
                             self.ledger.broken(format!(
-                                "[I4] {partition} shows {shown:x?}; its keys have {wanted:x?}"
+                                "[I17] the keys of {partition} have {found:x?}, and {wanted:x?} were committed"
                             ));
                         }
                     }

@@ -62,6 +62,8 @@ pub(crate) struct World {
     pub(crate) fault_us: u64,
     /// Nothing goes wrong until then.
     pub(crate) quiet_until_us: u64,
+    /// The end of the last long absence.
+    pub(crate) away_until_us: u64,
     /// Messages of one direction arrive in their order.
     busy_until: BTreeMap<(NodeId, NodeId), u64>,
     agenda: Agenda,
@@ -94,6 +96,7 @@ impl World {
             planned: None,
             fault_us: 0,
             quiet_until_us: 0,
+            away_until_us: 0,
             nodes,
             producers: Vec::new(),
             consumers: Vec::new(),
@@ -192,12 +195,12 @@ impl World {
             }
         }
         self.later(1_000, Event::Supervise);
-        self.later(1_000_000, Event::Fault);
+        self.later(self.plan.calm_ms * 1000, Event::Fault);
         if self.plan.reassigns {
-            self.later(1_000_000, Event::Reassign);
+            self.later(self.plan.calm_ms * 1000, Event::Reassign);
         }
         if self.plan.compacts {
-            self.later(1_000_000, Event::Compact);
+            self.later(500_000, Event::Compact);
         }
         if self.plan.tiers {
             self.begin_timeline();
@@ -235,6 +238,7 @@ impl World {
                 self.compare();
                 self.compare_with_source();
                 self.compare_transactions();
+                self.read_from_each_replica();
             }
             // The transactors would miss the records that an unclean election loses.
             let may_lose = self.plan.tiers && self.plan.transactions.is_none();
@@ -252,8 +256,15 @@ impl World {
     }
 
     pub(crate) fn heal(&mut self) {
+        self.heal_until(|_| true);
+    }
+
+    /// Lets time pass until the cluster is whole and `is_reached` holds.
+    pub(crate) fn heal_until(&mut self, is_reached: impl Fn(&Self) -> bool) {
         let deadline = self.now_us + HEAL_MAX_MS * 1000;
-        while self.ledger.violation().is_none() && (self.has_mirror() || !self.is_whole()) {
+        while self.ledger.violation().is_none()
+            && (self.has_mirror() || !self.is_whole() || !is_reached(self))
+        {
             if self.now_us >= deadline {
                 let image = format!("{:?}", self.quorum.image().topics);
                 let how = format!("[I15] not whole again after {HEAL_MAX_MS} ms: {image}");
@@ -334,6 +345,7 @@ impl World {
             Event::Compact => self.schedule_compaction(),
             Event::MaintainTier => self.schedule_tier_maintenance(),
             Event::Fault => self.fault(),
+            Event::Depose(n) => self.depose(n),
             Event::Resume(n) => self.resume(n),
             Event::Restart(n) => self.start(n),
             Event::Mend(wound) => self.mend(wound),

@@ -1,5 +1,5 @@
 //! Seeds of the simulation. `SEEDS=n` runs that many, `SEED=n` that one (or from there on), with
-//! `TRACE=1` telling what happens.
+//! `TRACE=1` telling what happens. A run stops after `FAILURES` failing seeds, by default 5.
 #![allow(clippy::unwrap_used)]
 
 use std::{
@@ -76,7 +76,7 @@ fn no_seed_breaks_a_promise() {
         if let Some(violation) = outcome.violation {
             let mut broken = broken.lock().unwrap();
             broken.push(format!("seed {seed}: {violation}\n  {}", replay(seed)));
-            return broken.len() < 5;
+            return (broken.len() as u64) < number("FAILURES").unwrap_or(5);
         }
         let mut totals = totals.lock().unwrap();
         totals.0 += outcome.events;
@@ -94,6 +94,8 @@ fn no_seed_breaks_a_promise() {
         "replica removed",
         "move cancelled",
         "compaction",
+        "long absence",
+        "leader changed during a copy",
         "local deletion",
         "trim",
         "tiered records not copied",

@@ -1,0 +1,70 @@
+//! The records of a run. A record's number decides its key, and whether it is a tombstone.
+
+use model::Offset;
+use model::batch::{Batch, Builder};
+
+/// A record, as told from every other: its producer in the upper half, its number in the lower.
+pub(crate) type Value = u64;
+
+/// A tombstone has no body, so every record names itself in this header.
+const NAME: &[u8] = b"n";
+/// The keys that a producer writes for the whole run.
+const LASTING_KEYS: u64 = 8;
+/// Every third record has a short-lived key. Such a key gets this many records.
+const RECORDS_PER_SHORT_KEY: u64 = 4;
+
+pub(crate) fn value(producer: usize, number: u64) -> Value {
+    ((producer as u64) << 40) | number
+}
+
+pub(crate) fn producer_of(value: Value) -> usize {
+    usize::try_from(value >> 40).unwrap()
+}
+
+fn number_of(value: Value) -> u64 {
+    value & u64::from(u32::MAX)
+}
+
+/// The record's place among those of its producer that have short-lived keys.
+fn short_lived(value: Value) -> Option<u64> {
+    (number_of(value) % 3 == 2).then_some(number_of(value) / 3)
+}
+
+/// No two producers share a key.
+pub(crate) fn key_of(record: Value) -> Value {
+    let key = short_lived(record).map_or(number_of(record) % LASTING_KEYS, |place| {
+        LASTING_KEYS + place / RECORDS_PER_SHORT_KEY
+    });
+    value(producer_of(record), key)
+}
+
+/// Most short-lived keys end with a tombstone. No later record hides a value of theirs that comes back.
+pub(crate) fn is_tombstone(value: Value) -> bool {
+    short_lived(value).map_or(number_of(value) % 29 == 28, |place| {
+        let (key, record) = (place / RECORDS_PER_SHORT_KEY, place % RECORDS_PER_SHORT_KEY);
+        record + 1 == RECORDS_PER_SHORT_KEY && key % 8 != 7
+    })
+}
+
+/// Appends the record `value`. Its body has `size` bytes, unless it is a tombstone.
+pub(crate) fn push(builder: &mut Builder, value: Value, size: usize) {
+    let body = (!is_tombstone(value)).then(|| vec![b'v'; size]);
+    builder.push_with_headers(
+        1_700_000_000_000,
+        Some(&key_of(value).to_be_bytes()),
+        body.as_deref(),
+        &[(NAME, Some(&value.to_be_bytes()))],
+    );
+}
+
+/// Offsets and values of a batch.
+pub(crate) fn records(batch: &Batch) -> Vec<(Offset, Value)> {
+    let records = batch.records().filter(|_| !batch.header.is_control());
+    let read = records.map(|record| {
+        let record = record.unwrap();
+        let (_, name) = record.headers.iter().find(|(key, _)| key == NAME).unwrap();
+        let value = u64::from_be_bytes(*name.as_ref().unwrap().first_chunk().unwrap());
+        (record.offset, value)
+    });
+    read.collect()
+}
