@@ -5,6 +5,7 @@ mod backup;
 mod compacted;
 mod delayed;
 mod idle;
+mod key_versions;
 mod lone;
 mod moves;
 mod nearby;

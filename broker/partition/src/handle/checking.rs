@@ -1,17 +1,23 @@
 //! The checks of a batch before its driver sees it. They run while the append holds the partition's turn.
 
+use std::time::Duration;
+
 use model::Epoch;
 use model::batch::{Batch, Header};
 use tokio::sync::oneshot;
+use tokio::time::{Instant, timeout_at};
 
 use super::{Handle, Role};
 use crate::append::{Append, AppendError, Unchecked, stale};
 use crate::driver::Job;
-use crate::inspect::{Inspector, RecordFault};
-use crate::key_versions::Offered;
+use crate::inspect::Inspector;
+use crate::key_versions::{Offered, Verdict};
+use crate::read::ReadError;
 
 /// No replica leads in this epoch, so the driver refuses the batch and remembers its producer.
 const UNJUDGED: Epoch = Epoch(i32::MIN);
+/// One batch holds the partition's turn this long for records in the object store. Its retry goes on from there.
+const STORE_TURN: Duration = Duration::from_secs(1);
 
 pub(super) struct Passed {
     pub(super) batch: Batch,
@@ -64,39 +70,73 @@ impl Handle {
         });
         answered.await.map_err(|_| AppendError::Stopping)?;
         let (_, epoch, role) = self.leadership();
-        let faults = if role == Role::Leader {
-            self.stale_records(epoch, offered).await
+        let verdict = if role == Role::Leader {
+            self.verdict(epoch, header, &offered).await
         } else {
             None
         };
-        match faults {
+        match verdict {
             None => Ok(UNJUDGED),
-            Some(faults) if faults.is_empty() || !self.would_write(header).await => Ok(epoch),
-            Some(faults) => Err(stale(inspector, faults)),
+            Some(Verdict::Passes) => Ok(epoch),
+            Some(_) if !self.would_write(header).await => Ok(epoch),
+            Some(Verdict::Fails(faults)) => Err(stale(inspector, faults)),
+            // The marker needs the turn too, so the batch cannot wait for it here.
+            Some(Verdict::AwaitsMarker | Verdict::AwaitsOlder) => Ok(UNJUDGED),
         }
     }
 
     /// `None` if the log cannot be read. Each step is short, and a request that gives up leaves the progress to the next.
-    async fn stale_records(&self, epoch: Epoch, offered: Offered) -> Option<Vec<RecordFault>> {
+    async fn verdict(&self, epoch: Epoch, header: &Header, offered: &Offered) -> Option<Verdict> {
         let Some(name) = self.0.settings.load().topic().key_version_header.clone() else {
-            return Some(Vec::new());
+            return Some(Verdict::Passes);
         };
+        let writer = header.is_transactional().then(|| header.producer());
+        let (mut progress, mut deadline) = (self.progress(), None);
+        let mut turn_end = || *deadline.get_or_insert_with(|| Instant::now() + STORE_TURN);
+        let mut needs_older = false;
         loop {
-            let (shared, name) = (self.0.clone(), name.clone());
+            let (replica, name) = (self.clone(), name.clone());
             let step = move || {
-                shared
-                    .key_versions
-                    .lock()
-                    .catch_up(&shared.reader, epoch, &name)
+                let mut versions = replica.0.key_versions.lock();
+                let is_current = versions.catch_up(&replica, epoch, &name)?;
+                if is_current && needs_older {
+                    versions.read_older(&replica, &name)?;
+                }
+                Ok(is_current)
             };
-            match self.0.inflaters.run(step).await? {
-                Ok(true) => return Some(self.0.key_versions.lock().check(&offered)),
-                Ok(false) => {}
+            progress.mark_unchanged();
+            let goes_on = match self.0.inflaters.run(step).await? {
+                Ok(false) => true,
+                Ok(true) => match self.0.key_versions.lock().judge(offered, writer) {
+                    Verdict::AwaitsOlder => {
+                        needs_older = true;
+                        Instant::now() < turn_end()
+                    }
+                    verdict => return Some(verdict),
+                },
+                Err(ReadError::Loading) => {
+                    let woken = timeout_at(turn_end(), progress.changed()).await;
+                    woken.is_ok() && Instant::now() < turn_end()
+                }
+                // The reader of the store has logged the cause.
+                Err(ReadError::Store(_)) => false,
+                // The records were deleted during the step.
+                Err(ReadError::OffsetOutOfRange { .. }) => return None,
                 Err(error) => {
-                    tracing::warn!(partition = %self.0.partition, error, "the versions of keys cannot be read; the producer tries again");
+                    tracing::warn!(partition = %self.0.partition, %error, "the versions of keys cannot be read; the producer tries again");
                     return None;
                 }
+            };
+            if !goes_on {
+                self.warn_of_store();
+                return Some(Verdict::AwaitsOlder);
             }
+        }
+    }
+
+    fn warn_of_store(&self) {
+        if !std::mem::replace(&mut self.0.key_versions.lock().has_warned, true) {
+            tracing::warn!(partition = %self.0.partition, "the versions of some keys are only in the object store; their producers retry until the leader has read it");
         }
     }
 
