@@ -108,7 +108,11 @@ fn range_of(extent: Extent) -> Range<u64> {
     extent.at..extent.at.saturating_add(extent.len.into())
 }
 
-async fn get(store: &Store, object: ObjectName, range: Range<u64>) -> Result<Bytes, Error> {
+pub(crate) async fn get(
+    store: &Store,
+    object: ObjectName,
+    range: Range<u64>,
+) -> Result<Bytes, Error> {
     if range.end - range.start > READ_BYTES_MAX {
         return Err(Error::damaged(&object, "a part of it is too large"));
     }

@@ -1,6 +1,7 @@
 //! An object store, with the reads that need no timeline.
 
 use std::fmt;
+use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -108,6 +109,16 @@ impl Store {
             max_time_ms: block.max_time_ms,
             bytes: read::one(self, slab.object, block.extent).await?,
         })
+    }
+
+    /// Bytes of a slab's chunks, for a reader without the footer. The caller checks their content.
+    pub async fn unchecked(&self, slab: &Slab, range: Range<u64>) -> Result<Bytes, Error> {
+        let len = range.end - range.start;
+        let bytes = read::get(self, slab.object, range).await?;
+        if (bytes.len() as u64) < len {
+            return Err(Error::damaged(&slab.object, "it is too short"));
+        }
+        Ok(bytes)
     }
 }
 

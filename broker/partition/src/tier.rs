@@ -18,8 +18,10 @@ mod rate_limiter;
 mod reading;
 mod recheck;
 mod remote;
+mod salvage;
 mod search;
 mod stores;
+mod summary;
 #[cfg(test)]
 pub(crate) mod tests;
 
@@ -29,3 +31,4 @@ pub use remote::Remote;
 pub(crate) use remote::Surroundings;
 pub use search::Precision;
 pub use stores::Stores;
+pub use summary::Summary;

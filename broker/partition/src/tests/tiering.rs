@@ -1,5 +1,7 @@
 //! The replicas of tiered partitions and their keeper. The tests publish manifests in the place of the uploader.
 
+mod stored;
+
 use machine::metadata::archive::{LEVEL, Publication, Request};
 use machine::metadata::image::ConfigResource;
 use model::archive::{LogKey, ManifestRef, ObjectName};

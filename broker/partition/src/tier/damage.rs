@@ -25,6 +25,8 @@ pub(super) struct Damage {
     pub(super) partition: TopicPartition,
     pub(super) offsets: Range<Offset>,
     pub(super) why: String,
+    /// The producers that last wrote below this offset are lost with the range.
+    pub(super) lost_producers: Option<Offset>,
 }
 
 /// The ranges by their partition and their end.
@@ -74,8 +76,25 @@ impl Damages {
                 partition,
                 offsets,
                 why: failure.why.clone(),
+                lost_producers: self.0.get(&key).and_then(|known| known.lost_producers),
             };
             self.0.insert(key, damage);
+        }
+    }
+
+    /// Adds to the noted range with this partition and this end.
+    pub(super) fn note_lost_producers(&mut self, key: (TopicPartition, Offset), below: Offset) {
+        if let Some(damage) = self.0.get_mut(&key) {
+            damage.lost_producers = damage.lost_producers.max(Some(below));
+        }
+    }
+
+    /// Another read of the range has failed in this way.
+    pub(super) fn revise(&mut self, damage: &Damage, failure: &Failure) {
+        self.forget(damage);
+        self.note(damage.partition, failure);
+        if let Some((offsets, below)) = failure.lost.as_ref().zip(damage.lost_producers) {
+            self.note_lost_producers((damage.partition, offsets.end), below);
         }
     }
 
@@ -83,14 +102,15 @@ impl Damages {
         self.0.remove(&(damage.partition, damage.offsets.end));
     }
 
-    /// Forgets the ranges whose records are deleted, and returns the first of the others.
+    /// Forgets the ranges whose records are deleted, and returns the first of the others. One with lost producers comes first.
     pub(super) fn first(
         &mut self,
         tier_of: impl Fn(TopicPartition) -> Option<Tier>,
     ) -> Option<Damage> {
         self.0
             .retain(|(partition, end), _| tier_of(*partition).is_some_and(|of| of.start < *end));
-        self.0.values().next().cloned()
+        let with_loss = self.0.values().find(|of| of.lost_producers.is_some());
+        with_loss.or_else(|| self.0.values().next()).cloned()
     }
 }
 

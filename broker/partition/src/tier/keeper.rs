@@ -286,7 +286,7 @@ impl Keeper {
         below: Offset,
     ) -> Result<(), archive::Error> {
         let partition = replica.partition();
-        let older = match self.producers_before(&manifest, below).await {
+        let older = match self.producers_before(partition, &manifest, below).await {
             Err(error) if error.is_damage() => {
                 tracing::error!(%partition, %error, "the replica does not know the producers of its tiered records; a retried batch of theirs is stored twice");
                 Producers::default()
@@ -303,14 +303,15 @@ impl Keeper {
 
     async fn producers_before(
         &self,
+        partition: TopicPartition,
         manifest: &ManifestRef,
         below: Offset,
     ) -> Result<Producers, archive::Error> {
         let manifest = self.0.remote.manifest(manifest).await?;
-        match manifest.slabs.iter().rfind(|slab| slab.from < below.0) {
-            Some(slab) => Ok(self.0.remote.extra(slab).await?.producers),
-            None => Ok(Producers::default()),
-        }
+        let begun = manifest.slabs.partition_point(|slab| slab.from < below.0);
+        let slabs = manifest.slabs.get(..begun).unwrap_or_default();
+        let summary = self.0.remote.summary(partition, slabs, None).await?;
+        Ok(summary.producers)
     }
 
     fn change(&self, partition: TopicPartition, leader_epoch: Epoch, step: Step) -> Change {

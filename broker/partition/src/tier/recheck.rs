@@ -16,8 +16,11 @@ impl Remote {
         let damage = self.damages.lock().first(|of| image.archive.tier(of))?;
         let topic = &image.topics.get(&damage.partition.topic)?.name;
         let (number, why) = (damage.partition.partition, damage.why);
+        let loss = damage.lost_producers.map_or_else(String::new, |below| {
+            format!("; a new replica does not know the producers that last wrote before offset {below}, and stores their retries twice")
+        });
         Some(format!(
-            "partition {number} of the topic '{topic}' has records that cannot be read; {why}"
+            "partition {number} of the topic '{topic}' has records that cannot be read; {why}{loss}"
         ))
     }
 
@@ -47,8 +50,7 @@ impl Remote {
                 continue;
             };
             if failure.is_damage() {
-                damages.forget(&damage);
-                damages.note(damage.partition, &failure);
+                damages.revise(&damage, &failure);
             }
             return;
         }

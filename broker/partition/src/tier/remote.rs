@@ -22,6 +22,7 @@ use super::memo::Memo;
 use super::metrics::Metrics;
 use super::piece::Contents;
 use super::rate_limiter::RateLimiter;
+use super::salvage::Cursor;
 
 /// Requests to the store at a time.
 const REQUESTS_MAX: usize = 64;
@@ -42,6 +43,8 @@ pub struct Remote {
     pub(super) cache: Mutex<Cache>,
     pub(super) demands: Mutex<Demands>,
     pub(super) damages: Mutex<Damages>,
+    /// The end of the last refill from a slab without a footer.
+    pub(super) last_salvage: Mutex<Option<Cursor>>,
     /// Held by the first of the loads that wait for room in the cache.
     pub(super) turn: tokio::sync::Mutex<()>,
     pub(super) room_freed: Notify,
@@ -73,6 +76,7 @@ impl Remote {
             cache: Mutex::new(Cache::new(bytes_max - 2 * part)),
             demands: Mutex::default(),
             damages: Mutex::default(),
+            last_salvage: Mutex::default(),
             turn: tokio::sync::Mutex::default(),
             room_freed: Notify::new(),
             limiter: RateLimiter::default(),

@@ -1,6 +1,9 @@
 //! Chooses the object store that has an object.
 
+use std::ops::Range;
+
 use archive::{Block, Chunk, Error, Footer, Manifest, Slab, Store};
+use bytes::Bytes;
 use model::archive::ManifestRef;
 
 /// The object stores of a broker. A read asks `own` first, and `parent` if that fails. Cheap to clone.
@@ -28,6 +31,11 @@ impl Stores {
     /// No store gives the object.
     pub async fn block(&self, slab: &Slab, block: &Block) -> Result<Chunk, Error> {
         self.read(|store| store.block(slab, block)).await
+    }
+
+    pub(super) async fn unchecked(&self, slab: &Slab, range: Range<u64>) -> Result<Bytes, Error> {
+        self.read(|store| store.unchecked(slab, range.clone()))
+            .await
     }
 
     /// The stores in the order that saves a request. Only an object of another timeline can be in the parent.

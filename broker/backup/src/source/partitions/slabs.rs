@@ -4,14 +4,11 @@ use std::ops::Range;
 
 use archive::{Slab, Slabs};
 use broker_partition::backup::Excerpt;
-use broker_partition::tier::Stores;
-use broker_partition::tier::footer::{Extra, Waits};
+use broker_partition::tier::footer::Extra;
+use broker_partition::tier::{Stores, Summary};
 use broker_runtime::clock;
 use futures::{StreamExt, stream};
-use machine::replica::producers::Producers;
 use model::Offset;
-use model::batch::Batch;
-use model::batch::txn::Marker;
 
 use super::chunks::{Chunks, Preceded, Stop};
 use super::pace::Pace;
@@ -30,13 +27,6 @@ pub(super) struct Job<'a> {
     /// Set for a tiered partition.
     pub(super) pace: Option<&'a Pace>,
     pub(super) producers_expire_ms: i64,
-}
-
-/// The state at a slab's end, from which the next slab goes on.
-#[derive(Default)]
-pub(super) struct Carried {
-    producers: Producers,
-    waits: Waits,
 }
 
 impl Job<'_> {
@@ -98,7 +88,7 @@ impl Job<'_> {
     }
 
     /// Drops last slabs whose footers cannot be used. The local log still has their records.
-    async fn carried_after(&self, slabs: &mut Vec<Slab>) -> Result<Carried, Error> {
+    async fn carried_after(&self, slabs: &mut Vec<Slab>) -> Result<Summary, Error> {
         while let Some(last) = slabs.last() {
             if let Some(carried) = self.carried_by(last).await? {
                 return Ok(carried);
@@ -106,16 +96,13 @@ impl Job<'_> {
             tracing::warn!(object = %last.object, "a slab is missing or damaged, and is written again");
             slabs.pop();
         }
-        Ok(Carried::default())
+        Ok(Summary::default())
     }
 
     /// `None` if the slab's footer is missing or damaged.
-    pub(super) async fn carried_by(&self, slab: &Slab) -> Result<Option<Carried>, Error> {
+    async fn carried_by(&self, slab: &Slab) -> Result<Option<Summary>, Error> {
         match self.stores.footer(slab).await {
-            Ok(footer) => Ok(Extra::decode(footer.extra).map(|extra| Carried {
-                producers: extra.producers,
-                waits: extra.waits,
-            })),
+            Ok(footer) => Ok(Extra::decode(footer.extra).map(Summary::from)),
             Err(error) if error.is_damage() => Ok(None),
             Err(error) => Err(error.into()),
         }
@@ -130,7 +117,7 @@ impl Job<'_> {
     ) -> Result<Vec<Slab>, Stop> {
         self.log.keep_from(range.start);
         self.to.allow_for(self.log.size_bytes(range.clone()).await?);
-        let (mut slabs, mut carried) = (Vec::new(), Carried::default());
+        let (mut slabs, mut carried) = (Vec::new(), Summary::default());
         while !range.is_empty() {
             let slab = self.slab(history, range.clone(), preceded, &mut carried);
             let slab = slab.await?;
@@ -146,7 +133,7 @@ impl Job<'_> {
         history: &History,
         range: Range<Offset>,
         preceded: Preceded,
-        Carried { producers, waits }: &mut Carried,
+        carried: &mut Summary,
     ) -> Result<Slab, Stop> {
         let from = range.start;
         let sizes = (SLAB_BYTES, BLOCK_BYTES);
@@ -156,13 +143,16 @@ impl Job<'_> {
         let mut writer = self.to.begin();
         while !chunks.is_done() && (is_last || writer.bytes() < slab_bytes) {
             let (chunk, batches) = chunks.next().await?;
-            observe(producers, waits, &batches);
+            carried.observe(&batches);
             if let Some(pace) = self.pace {
                 pace.admit(chunk.bytes.len()).await;
             }
             writer.put(chunk).await?;
         }
         let to = chunks.position();
+        let Summary {
+            producers, waits, ..
+        } = carried;
         waits.start_at(history.start);
         producers.expire(clock::wall_ms().saturating_sub(self.producers_expire_ms));
         let begun = history.epochs.partition_point(|(_, first)| *first <= from);
@@ -208,17 +198,4 @@ pub(super) async fn copy(
         waits_from: slab.waits_from,
         ..writer.finish(slab.epoch, footer.extra).await?
     })
-}
-
-fn observe(producers: &mut Producers, waits: &mut Waits, batches: &[Batch]) {
-    for batch in batches {
-        waits.observe(batch);
-        match Marker::of(batch) {
-            Some(marker) => producers.observe_marker(&batch.header, marker),
-            None => producers.observe(&batch.header),
-        }
-    }
-    let transactions = producers.transactions_mut();
-    transactions.settle(Offset(i64::MAX));
-    transactions.take_aborts();
 }

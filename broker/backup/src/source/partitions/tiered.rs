@@ -6,13 +6,13 @@
 use archive::{Slab, Slabs};
 use broker_partition::Roster;
 use broker_partition::backup::Excerpt;
-use broker_partition::tier::Stores;
+use broker_partition::tier::{Stores, Summary};
 use model::{Offset, TopicPartition};
 
 use super::chunks::Preceded;
 use super::pace::Pace;
 use super::resume::History;
-use super::slabs::{self, Carried, Job};
+use super::slabs::{self, Job};
 use crate::source::{Consolidated, Error, SLAB_BYTES};
 
 /// One step copies inherited slabs up to this size or this number. New slabs of the partition wait meanwhile.
@@ -76,7 +76,7 @@ impl Tiers {
                 pace: Some(&self.pace),
                 producers_expire_ms: self.roster.producers_expire_ms(),
             };
-            let next = self.next(job, slabs.last().copied(), end).await?;
+            let next = self.next(job, (partition, &slabs), end).await?;
             slabs.extend(next);
         }
         let is_changed = slabs != before && !slabs.is_empty();
@@ -86,13 +86,14 @@ impl Tiers {
         }))
     }
 
-    /// The slab that follows `last`, which ends at `end`. Without `last`, that is the log's start.
+    /// The slab that follows `slabs`, which end at `end`. Without a slab, that is the log's start.
     async fn next(
         &self,
         mut job: Job<'_>,
-        last: Option<Slab>,
+        (partition, slabs): (TopicPartition, &[Slab]),
         end: Offset,
     ) -> Result<Option<Slab>, Error> {
+        let last = slabs.last();
         job.log.keep_from(end);
         let (epochs, start) = job.log.epochs()?;
         let history = History { epochs, start };
@@ -101,16 +102,17 @@ impl Tiers {
         if range.is_empty() || (last.is_none() && start > end) {
             return Ok(None);
         }
-        let mut carried = Carried::default();
+        let mut carried = Summary::default();
         if let Some(last) = last {
             if end > start && history.epoch_before(last.to)? != last.epoch {
                 return Err(Error::Disjoint(format!(
                     "the leader's records before offset {end} are not those in the store; move the leadership to another replica"
                 )));
             }
-            // After a hole or a damaged footer, the footers list only the producers that write again.
+            // After a hole, the footers list only the producers that write again.
             if start <= end {
-                carried = job.carried_by(&last).await?.unwrap_or_default();
+                let remote = self.roster.remote();
+                carried = remote.summary(partition, slabs, Some(&job.log)).await?;
             }
         }
         let (bytes_max, _) = self.pace.sizes((SLAB_BYTES, 0));

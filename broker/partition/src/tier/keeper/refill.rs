@@ -2,9 +2,11 @@
 
 use std::sync::Arc;
 
-use archive::Error;
-use model::archive::ManifestRef;
-use model::{Offset, batch};
+use archive::{Block, Error, Slab};
+use model::archive::{ManifestRef, ObjectName};
+use model::batch::Batch;
+use model::batch::txn::Aborted;
+use model::{Offset, TopicPartition, batch};
 use replica::Refill;
 
 use crate::Handle;
@@ -18,7 +20,7 @@ pub(super) async fn send(
     from: Offset,
 ) -> Result<(), Error> {
     let partition = replica.partition();
-    let (answer, outcome) = match load(remote, &manifest, from).await {
+    let (answer, outcome) = match load(remote, partition, &manifest, from).await {
         Ok(answer) => (Some(answer), Ok(())),
         Err(error) if error.is_damage() => {
             tracing::error!(%partition, %error, "the new leader needs this object for its waiting delayed records; put the object back, or set remote.log.copy.disable=true for a moment to give them up");
@@ -34,28 +36,65 @@ pub(super) async fn send(
     outcome
 }
 
-async fn load(remote: &Arc<Remote>, of: &ManifestRef, from: Offset) -> Result<Refill, Error> {
+async fn load(
+    remote: &Arc<Remote>,
+    partition: TopicPartition,
+    of: &ManifestRef,
+    from: Offset,
+) -> Result<Refill, Error> {
     let manifest = remote.manifest(of).await?;
-    let lacks = |object| Error::damaged(object, &format!("it lacks the offset {from}"));
     let slab = manifest.slabs.iter().rfind(|slab| slab.from <= from.0);
-    let slab = slab.ok_or_else(|| lacks(&of.object))?;
+    let slab = slab.ok_or_else(|| lacks(&of.object, from))?;
     if from.0 == of.end {
-        return Ok(Refill::End(remote.extra(slab).await?.aborted));
+        let aborted = aborted(remote, partition, &manifest.slabs, slab).await?;
+        return Ok(Refill::End(aborted));
     }
-    let contents = remote.contents(slab).await?;
-    let block = contents.blocks_from(from).first();
-    let block = block.ok_or_else(|| lacks(&of.object))?;
-    let stores = remote.stores_of(&slab.object);
-    let read = stores.block(slab, block);
-    let chunk = remote.request(&slab.object, read).await?;
-    let batches =
-        batch::split(chunk.bytes).map_err(|why| Error::damaged(&slab.object, &why.to_string()))?;
+    let note = |error: &Error| remote.note_damage(partition, slab, error);
+    let batches = match remote.contents(slab).await.inspect_err(note) {
+        Ok(contents) => match contents.blocks_from(from).first() {
+            Some(block) => read(remote, slab, block).await.inspect_err(note)?,
+            None => return Err(lacks(&of.object, from)),
+        },
+        Err(error) if error.is_damage() => remote.salvage_from(slab, from).await?,
+        Err(error) => return Err(error),
+    };
     let wanted = batches
         .into_iter()
         .filter(|of| of.header.next_offset() > from);
     let wanted = Vec::from_iter(wanted.map(|batch| batch.bytes));
     match wanted.is_empty() {
-        true => Err(lacks(&slab.object)),
+        true => Err(lacks(&slab.object, from)),
         false => Ok(Refill::Batches(wanted)),
     }
+}
+
+async fn read(remote: &Arc<Remote>, slab: &Slab, block: &Block) -> Result<Vec<Batch>, Error> {
+    let stores = remote.stores_of(&slab.object);
+    let read = stores.block(slab, block);
+    let chunk = remote.request(&slab.object, read).await?;
+    batch::split(chunk.bytes).map_err(|why| Error::damaged(&slab.object, &why.to_string()))
+}
+
+/// Only the footer of the `last` slab has the outcome of a transaction that is open at its end.
+async fn aborted(
+    remote: &Arc<Remote>,
+    partition: TopicPartition,
+    slabs: &[Slab],
+    last: &Slab,
+) -> Result<Vec<Aborted>, Error> {
+    match remote.extra(last).await {
+        Err(error) if error.is_damage() => {
+            let summary = remote.summary(partition, slabs, None).await?;
+            let has_open = !summary.producers.transactions().open().is_empty();
+            match has_open || summary.lost_below >= Some(Offset(last.to)) {
+                true => Err(error),
+                false => Ok(Vec::new()),
+            }
+        }
+        read => Ok(read?.aborted),
+    }
+}
+
+fn lacks(object: &ObjectName, offset: Offset) -> Error {
+    Error::damaged(object, &format!("it lacks the offset {offset}"))
 }

@@ -1,5 +1,7 @@
 //! Tiered partitions. Most tests stand in for local retention by deleting the records of an untiered one.
 
+mod damaged;
+
 use archive::{Manifest, Slab, Store};
 use broker_partition::tier::Stores;
 use machine::metadata::archive::Request;
