@@ -82,6 +82,8 @@ pub const QUEUE_PARKED_KEYS: &str = "millrace_queue_parked_keys";
 /// offsets: also those that are compacted away, or that its filter will keep out. A second old, ten after retention;
 /// absent while a partition has no leader. Labels `vhost`, `queue`.
 pub const QUEUE_SOURCE_LAG: &str = "millrace_queue_source_lag";
+/// Counter, offsets of its topic that such a queue never got, on the leader of its shard. Labels `vhost`, `queue`.
+pub const QUEUE_SOURCE_SKIPPED_RECORDS: &str = "millrace_queue_source_skipped_records";
 
 /// Gauge by `link`, on the controller, as are the following ones. Absent until the first copy is complete, and after the promotion.
 pub const LINK_LAG_SECONDS: &str = "millrace_link_lag_seconds";

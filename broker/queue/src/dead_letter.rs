@@ -13,6 +13,7 @@
 mod fate;
 mod held;
 mod letter;
+pub(crate) mod oversized;
 mod publishing;
 mod tally;
 #[cfg(test)]

@@ -246,6 +246,7 @@ pub(crate) fn stats(machine: &Machine, now_ms: i64) -> Stats {
         parked: machine.parked_len(),
         parked_keys: machine.parked_keys(),
         held_letters: 0,
+        skipped_records: 0,
     }
 }
 

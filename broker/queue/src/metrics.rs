@@ -8,6 +8,7 @@ mod publishes;
 use std::collections::HashMap;
 use std::fmt::{self, Display};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use api::metric;
 use broker_runtime::clock::wall_ms;
@@ -80,6 +81,7 @@ pub struct Metrics {
     memory_bytes: Gauge,
     ledgers: ledgers::Ledgers,
     source_lag: Family<Labels, Gauge>,
+    source_skipped: Family<Labels, Counter>,
     /// By kind of the queue.
     classic: Arc<Mutex<TimeInQueue>>,
     quorum: Arc<Mutex<TimeInQueue>>,
@@ -161,6 +163,11 @@ impl Metrics {
             "Records of its topic that have not come into a queue yet",
             m.source_lag.clone(),
         );
+        registry.register(
+            metric::QUEUE_SOURCE_SKIPPED_RECORDS,
+            "Records of its topic that a queue never got",
+            m.source_skipped.clone(),
+        );
         registry.register_collector(Box::new(Depths(metrics.clone())));
         registry.register_collector(Box::new(Ages(metrics.clone())));
         registry.register_collector(Box::new(metrics.ledgers.clone()));
@@ -185,6 +192,17 @@ impl Metrics {
         match records {
             Some(records) => drop(self.source_lag.get_or_create(labels).set(records)),
             None => drop(self.source_lag.remove(labels)),
+        }
+    }
+
+    /// `None`: this broker no longer feeds the queue.
+    pub(crate) fn set_source_skipped(&self, labels: &Labels, records: Option<u64>) {
+        match records {
+            Some(records) => {
+                let counter = self.source_skipped.get_or_create(labels);
+                counter.inner().fetch_max(records, Ordering::Relaxed);
+            }
+            None => drop(self.source_skipped.remove(labels)),
         }
     }
 

@@ -308,6 +308,9 @@ pub struct Stats {
     /// Dead letters of an at-least-once queue that no destination has confirmed yet.
     #[serde(default)]
     pub held_letters: u64,
+    /// Records of its topic that a fed queue never got. 0 below level 11.
+    #[serde(default)]
+    pub skipped_records: u64,
 }
 
 impl Stats {

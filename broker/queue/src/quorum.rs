@@ -36,6 +36,7 @@ pub(crate) mod restored;
 mod retainer;
 pub(crate) mod retention;
 mod room;
+mod skips;
 mod snapshot;
 pub(crate) mod source;
 mod source_cut;
@@ -162,6 +163,8 @@ struct Hosted {
     machine: Machine,
     /// Of this queue's entries in [`State::letters`].
     letters: Tally,
+    /// See [`skips`].
+    skipped_records: u64,
     /// What went through since this member leads; not replicated.
     counts: Counts,
     /// While the queue is [`arriving`]. It follows from the arguments.
@@ -251,6 +254,7 @@ impl Shard {
             } => self.declare(queue, &vhost, &name, arguments, now_ms),
             Command::Remove { queue } => self.remove(queue, now_ms),
             Command::Feed(feed) => return Ok(self.feed(feed, now_ms)),
+            Command::Skip { feed, records } => return Ok(self.skip(feed, records, now_ms)),
             Command::Rewind(sources) => return Ok(self.rewind(sources, now_ms)),
             Command::Recall(recall) => return Ok(self.recall(recall)),
             Command::Parked { queue, group } => return Ok(self.parked(queue, group)),

@@ -71,6 +71,9 @@ pub struct Queue {
     /// Why the last attempt at the conversion has failed. Absent while another attempt copies.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub conversion_failure: Option<String>,
+    /// Offsets of its source topic that the queue never got. Absent while there are none, and below level 11.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub skipped_records: Option<u64>,
 }
 
 /// With the value `classic`, this argument marks a quorum queue that clients may declare as a classic one.

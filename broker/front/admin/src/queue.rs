@@ -325,5 +325,6 @@ async fn shown(api: &Api, image: &Image, queue: &Arc<image::Queue>) -> Queue {
         parked: stats.map(|s| s.parked),
         consumers: stats.map(|s| s.consumers),
         held: stats.map(|s| s.held_letters),
+        skipped_records: stats.map(|s| s.skipped_records).filter(|count| *count > 0),
     }
 }

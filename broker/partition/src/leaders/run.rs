@@ -82,6 +82,11 @@ impl Run {
         self.next == self.from
     }
 
+    /// The offset that was read from. It is beyond the requested one if the log starts there.
+    pub fn start_offset(&self) -> Offset {
+        self.from
+    }
+
     /// Where the batch begins that holds the first record.
     pub fn first_offset(&self) -> Offset {
         self.first

@@ -113,6 +113,7 @@ fn put_reply(out: &mut BytesMut, reply: &Reply) {
         }
         Reply::Stats(stats) => {
             let version = match (stats.held_letters, stats.parked_keys, stats.delayed) {
+                _ if stats.skipped_records > 0 => 15,
                 (0, 0, 0) => 7,
                 (0, 0, _) => 11,
                 (0, _, _) => 12,
@@ -133,6 +134,9 @@ fn put_reply(out: &mut BytesMut, reply: &Reply) {
             }
             if version >= 14 {
                 put_uint(out, stats.held_letters);
+            }
+            if version >= 15 {
+                put_uint(out, stats.skipped_records);
             }
         }
         Reply::NotFound => out.put_u8(8),
@@ -256,7 +260,7 @@ fn reply(input: &mut Bytes) -> Result<Reply, Malformed> {
             Reply::Got(Some((delivered, uint(input)?)))
         }
         6 => Reply::Purged(uint(input)?),
-        version @ (7 | 11 | 12 | 14) => Reply::Stats(Stats {
+        version @ (7 | 11 | 12 | 14 | 15) => Reply::Stats(Stats {
             ready: uint(input)?,
             unacked: uint(input)?,
             consumers: uint32(input)?,
@@ -267,15 +271,19 @@ fn reply(input: &mut Bytes) -> Result<Reply, Malformed> {
                 _ => uint(input)?,
             },
             parked: match version {
-                12 | 14 => uint(input)?,
+                12 | 14 | 15 => uint(input)?,
                 _ => 0,
             },
             parked_keys: match version {
-                12 | 14 => uint(input)?,
+                12 | 14 | 15 => uint(input)?,
                 _ => 0,
             },
             held_letters: match version {
-                14 => uint(input)?,
+                14 | 15 => uint(input)?,
+                _ => 0,
+            },
+            skipped_records: match version {
+                15 => uint(input)?,
                 _ => 0,
             },
         }),

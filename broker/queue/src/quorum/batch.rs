@@ -219,6 +219,7 @@ impl Shard {
             && self.state.level >= HELD_LETTERS_LEVEL
         {
             stats.held_letters = hosted.held_letters();
+            stats.skipped_records = hosted.skipped_records;
         }
         if let Answer::Got(_, Some(got)) = &answer {
             hosted.counts.got(got.redelivered);

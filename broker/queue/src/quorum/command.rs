@@ -85,6 +85,11 @@ pub(crate) enum Command {
     },
     /// Records of a topic come into a queue.
     Feed(Feed),
+    /// A queue goes on behind `records` of its topic that it never gets. Of level 11.
+    Skip {
+        feed: Feed,
+        records: u64,
+    },
     /// Queues go on elsewhere in their topics.
     Rewind(BTreeMap<QueueId, Source>),
     /// What a queue retains is delivered again. Of level 5.
@@ -125,6 +130,7 @@ const RECALL: u8 = 14;
 const LEDGER: u8 = 15;
 const ARRIVE: u8 = 16;
 const HOLD: u8 = 17;
+const SKIP: u8 = 18;
 
 impl Command {
     pub(crate) fn encode(&self) -> Bytes {
@@ -178,6 +184,11 @@ impl Command {
             Self::Feed(feed) => {
                 out.put_u8(FEED);
                 source::put_feed(&mut out, feed);
+            }
+            Self::Skip { feed, records } => {
+                out.put_u8(SKIP);
+                source::put_feed(&mut out, feed);
+                codec::put_uint(&mut out, *records);
             }
             Self::Rewind(sources) => {
                 out.put_u8(REWIND);
@@ -249,6 +260,10 @@ impl Command {
                 positions: codec::positions(&mut input)?,
             },
             FEED => Self::Feed(source::feed(&mut input)?),
+            SKIP => Self::Skip {
+                feed: source::feed(&mut input)?,
+                records: codec::uint(&mut input)?,
+            },
             REWIND => Self::Rewind(source::sources(&mut input)?),
             RECALL => Self::Recall(Recall::parse(&mut input)?),
             PARKED => Self::Parked {

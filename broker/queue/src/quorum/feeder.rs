@@ -24,6 +24,7 @@ use tokio::sync::watch;
 use super::command::Command;
 use super::keeper::Outlook;
 use super::room::Room;
+use super::skips::Skips;
 use super::source::{Fed, Feed, Fill, Part, topic_of};
 use super::{source_cut, source_lag};
 use crate::ledger::stamping;
@@ -60,16 +61,25 @@ pub(crate) async fn run(outlook: Arc<Outlook>, group: Group, links: Arc<Links>, 
         {
             let now = fills.borrow_and_update();
             feeding.retain(|queue, _| now.leading && now.queues.contains_key(queue));
-            for queue in now.queues.keys().filter(|_| now.leading) {
+            for (queue, fill) in now.queues.iter().filter(|_| now.leading) {
                 feeding.entry(*queue).or_insert_with(|| {
+                    let skips = Arc::new(Skips::new(
+                        fill.queue.clone(),
+                        outlook.fed.subscribe(),
+                        group.clone(),
+                        links.clone(),
+                        metrics.clone(),
+                    ));
                     let feeder = Feeder {
                         id: *queue,
                         fills: outlook.fed.subscribe(),
                         group: group.clone(),
                         links: links.clone(),
+                        skips: skips.clone(),
                     };
                     let fills = outlook.fed.subscribe();
-                    let lag = source_lag::watch(*queue, fills, links.clone(), metrics.clone());
+                    let lag =
+                        source_lag::watch(*queue, fills, links.clone(), metrics.clone(), skips);
                     let cut = source_cut::watch(
                         *queue,
                         outlook.fed.subscribe(),
@@ -91,6 +101,7 @@ struct Feeder {
     fills: watch::Receiver<Fed>,
     group: Group,
     links: Arc<Links>,
+    skips: Arc<Skips>,
 }
 
 /// A record that was read, as a message.
@@ -177,7 +188,35 @@ impl Feeder {
                     return Err(Changed);
                 }
             }
+            // A rewind of retained messages delivers those that are left.
+            if next.is_none() && is_fed(queue) {
+                self.skip_deleted(reader.overtaken(), topic, &mut cursors)
+                    .await?;
+            }
         }
+    }
+
+    /// Moves a cursor to the start of its log, if the newest read began there instead.
+    async fn skip_deleted(
+        &self,
+        overtaken: Option<(i32, Offset)>,
+        topic: TopicId,
+        cursors: &mut [i64],
+    ) -> Result<(), Changed> {
+        let Some((partition, start)) = overtaken else {
+            return Ok(());
+        };
+        let cursor = usize::try_from(partition)
+            .ok()
+            .and_then(|at| cursors.get_mut(at));
+        if let Some(cursor) = cursor.filter(|cursor| **cursor < start.0) {
+            let place = TopicPartition { topic, partition };
+            if !self.skips.deleted(place, *cursor, start).await {
+                return Err(Changed);
+            }
+            *cursor = start.0;
+        }
+        Ok(())
     }
 
     /// For a queue with a ledger, or for an inbox. With the name of the topic.
@@ -229,13 +268,8 @@ impl Feeder {
     ) -> Result<Vec<i64>, Changed> {
         let source = &fill.source;
         let is_first = source.cursors.is_empty();
-        let start = if is_first {
-            let now_ms = broker_runtime::clock::wall_ms();
-            Start::of(&fill.queue.arguments, SOURCE_OFFSET, now_ms).unwrap_or_default()
-        } else {
-            // A partition that was added, or a topic that was made anew: all of it is new.
-            Start::First
-        };
+        let now_ms = broker_runtime::clock::wall_ms();
+        let start = Start::of(&fill.queue.arguments, SOURCE_OFFSET, now_ms).unwrap_or_default();
         let known = |partition: i32| {
             let cursor = source.cursors.get(&partition).copied();
             cursor.filter(|_| source.topic == topic)
@@ -243,6 +277,8 @@ impl Feeder {
         let begins = (0..partitions).map(|partition| async move {
             match known(partition) {
                 Some(cursor) => Ok(cursor),
+                // A partition that was added, or a topic that was made anew: all of it is new, also records that are deleted by now.
+                None if !is_first => Ok(0),
                 None => {
                     let place = TopicPartition { topic, partition };
                     Ok::<i64, Gone>(first(leaders, place, start).await?.0)
@@ -280,20 +316,32 @@ impl Feeder {
                 message.drop_protocol_metadata();
             }
         }
-        let mut feed = Feed {
+        // The last one is proposed next.
+        let mut feeds = vec![Feed {
             queue: self.id,
             topic,
             parts,
-        };
-        loop {
+        }];
+        while let Some(mut feed) = feeds.pop() {
             let command = Command::Feed(feed.clone()).encode();
             match self.group.propose(command).await {
-                Ok(reply) if *reply == [1] => return Ok(()),
-                Err(ProposeError::TooLarge { .. }) if leave_out_largest(&mut feed) => {}
+                Ok(reply) if *reply == [1] => {}
+                Err(ProposeError::TooLarge { .. }) => {
+                    if let Some(later) = feed.split_off() {
+                        feeds.extend([later, feed]);
+                    } else if !self
+                        .skips
+                        .too_large(topic, feed.parts.pop().ok_or(Changed)?)
+                        .await
+                    {
+                        return Err(Changed);
+                    }
+                }
                 // Somebody else leads, or has fed meanwhile.
                 _ => return Err(Changed),
             }
         }
+        Ok(())
     }
 }
 
@@ -405,27 +453,4 @@ fn advance<'a>(
     });
     (part.to, *cursor) = (to, to);
     Some(part)
-}
-
-/// Takes out a message that no shard can carry. False when there is none.
-fn leave_out_largest(feed: &mut Feed) -> bool {
-    let messages = feed.parts.iter_mut().flat_map(|part| {
-        let sizes = part.messages.iter().enumerate();
-        let largest = sizes.max_by_key(|(_, (_, message))| message.size());
-        let at = largest.map(|(at, (_, message))| (at, message.size()));
-        at.map(|(at, size)| (size, at, part))
-    });
-    let Some((size, at, part)) = messages.max_by_key(|(size, ..)| *size) else {
-        return false;
-    };
-    let (offset, _) = part.messages.remove(at);
-    let (partition, queue) = (part.partition, feed.queue);
-    tracing::warn!(
-        queue,
-        partition,
-        offset,
-        size,
-        "a record is left out that is too large for a shard's log; raise millrace.wal.file.bytes"
-    );
-    true
 }

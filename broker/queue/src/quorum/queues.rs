@@ -51,6 +51,7 @@ impl Shard {
             queue,
             machine: Machine::new(config, now_ms),
             letters: Tally::default(),
+            skipped_records: 0,
             counts: Counts::default(),
         };
         if self.leading {

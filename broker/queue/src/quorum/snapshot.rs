@@ -9,7 +9,7 @@
 //!             from level 5 on: always that, and what queues retain; bytes(ledgers), if there are any;
 //!             in a held shard: always those, and u8 1;
 //!             with annotations: always those, u8 held, and the annotations),
-//! n, n x (bytes(id, virtual host, name, arguments), bytes(machine)),
+//! n, n x (bytes(id, virtual host, name, arguments, skipped records if there are any), bytes(machine)),
 //! 0, (position + 1, bytes(message)) ..., 0     with all bodies, for another broker
 //! or 1, reach                                  with those below `reach` in the log of bodies here
 //! the receipts of the ledgers, see `ledgers::stores`
@@ -270,6 +270,9 @@ fn write_state(state: &State, layout: Layout, to: &mut dyn Write) -> io::Result<
     for (id, hosted) in &state.queues {
         let mut description = BytesMut::new();
         put_description(&mut description, *id, &hosted.queue)?;
+        if hosted.skipped_records > 0 {
+            codec::put_uint(&mut description, hosted.skipped_records);
+        }
         codec::put_bytes(&mut out, &description);
         to.write_all(&out)?;
         out.clear();
@@ -396,7 +399,10 @@ fn read_3(shard: ShardId, mut input: Input<'_>) -> io::Result<(State, Bodies<'_>
         let mut description = input.bytes()?;
         let queue = parse_queue(shard, &mut description).map_err(malformed)?;
         let machine = input.bytes()?;
-        host(&mut state, queue, &machine).map_err(malformed)?;
+        let hosted = host(&mut state, queue, &machine).map_err(malformed)?;
+        if !description.is_empty() {
+            hosted.skipped_records = codec::uint(&mut description).map_err(malformed)?;
+        }
     }
     if !state.ledgers.is_empty() {
         state.bind_ledgers();
@@ -499,7 +505,11 @@ fn parse_queue(shard: ShardId, input: &mut Bytes) -> Result<Queue, Malformed> {
     })
 }
 
-fn host(state: &mut State, queue: Queue, machine: &Bytes) -> Result<(), Malformed> {
+fn host<'a>(
+    state: &'a mut State,
+    queue: Queue,
+    machine: &Bytes,
+) -> Result<&'a mut Hosted, Malformed> {
     let (config, _) = state.config(&queue.arguments);
     let machine = Machine::decode(config, &mut &machine[..]).map_err(|_| Malformed)?;
     let hosted = Hosted {
@@ -508,10 +518,10 @@ fn host(state: &mut State, queue: Queue, machine: &Bytes) -> Result<(), Malforme
         queue: Arc::new(queue),
         machine,
         letters: Tally::default(),
+        skipped_records: 0,
         counts: Counts::default(),
     };
-    state.queues.insert(hosted.queue.id, hosted);
-    Ok(())
+    Ok(state.queues.entry(hosted.queue.id).or_insert(hosted))
 }
 
 fn text(input: &mut Bytes) -> Result<Arc<str>, Malformed> {

@@ -17,7 +17,7 @@ use uuid::Uuid;
 
 use super::letters::LIMITED_LEVEL;
 use super::room::Room;
-use super::{LEVEL_4, Shard, State};
+use super::{LEVEL_4, Shard, State, skips};
 use crate::codec::{self, Malformed};
 use crate::host;
 use crate::message::Message;
@@ -52,6 +52,27 @@ pub(crate) struct Part {
     pub(crate) messages: Vec<(i64, Message)>,
 }
 
+impl Feed {
+    /// Takes off the later half, which begins where this one then ends. `None` with one part of at most one message.
+    pub(super) fn split_off(&mut self) -> Option<Self> {
+        let parts = match self.parts.as_mut_slice() {
+            [] => return None,
+            [part] => {
+                let middle = part.messages.len().div_ceil(2);
+                let (from, _) = *part.messages.get(middle)?;
+                vec![Part {
+                    partition: part.partition,
+                    from: Some(from),
+                    to: std::mem::replace(&mut part.to, from),
+                    messages: part.messages.split_off(middle),
+                }]
+            }
+            _ => self.parts.split_off(self.parts.len() / 2),
+        };
+        Some(Self { parts, ..*self })
+    }
+}
+
 /// What feeders have to know of the queues of a shard.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Fed {
@@ -65,6 +86,8 @@ pub(crate) struct Fill {
     pub(crate) source: Source,
     /// `None` until the queue has become short of messages.
     pub(crate) room: Option<Room>,
+    /// `None` below [`skips::LEVEL`].
+    pub(crate) skipped_records: Option<u64>,
 }
 
 impl Shard {
@@ -204,7 +227,13 @@ impl Shard {
             queue: hosted.queue.clone(),
             source: self.state.sources.get(&id).cloned().unwrap_or_default(),
             room: Room::of(&hosted.machine, letters.unwrap_or_default(), is_recall),
+            skipped_records: self.skipped_records(id),
         })
+    }
+
+    pub(super) fn skipped_records(&self, id: QueueId) -> Option<u64> {
+        let hosted = self.state.queues.get(&id)?;
+        (self.state.level >= skips::LEVEL).then_some(hosted.skipped_records)
     }
 }
 

@@ -1,5 +1,7 @@
 //! How much of its topic has not come into a queue yet. The queue holds a window only, so its depth says nothing of
 //! that. Measured by the leader of the shard, soon after anything has happened that may change it.
+//!
+//! A full queue does not read its topic, so this measurement is also what notices that the topic has overtaken it.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,6 +14,7 @@ use model::TopicPartition;
 use tokio::sync::watch;
 
 use super::feeder;
+use super::skips::Skips;
 use super::source::{Fed, Fill};
 use crate::links::Links;
 use crate::metrics::{Labels, Metrics};
@@ -43,6 +46,7 @@ pub(super) async fn watch(
     mut fills: watch::Receiver<Fed>,
     links: Arc<Links>,
     metrics: Metrics,
+    skips: Arc<Skips>,
 ) -> Option<()> {
     let mut images = links.images()?;
     let queue = fills.borrow().queues.get(&id)?.queue.clone();
@@ -54,6 +58,7 @@ pub(super) async fn watch(
     let labels = Labels::of(&queue);
     let series = Series { metrics, labels };
     loop {
+        skips.export();
         let fill = fills.borrow_and_update().queues.get(&id)?.clone();
         let source = feeder::source(&images.borrow_and_update(), &queue);
         let places = source.into_iter().flat_map(|(topic, partitions)| {
@@ -65,6 +70,14 @@ pub(super) async fn watch(
         let ends = ends.await.ok();
         let records = ends.as_ref().and_then(|ends| lag(&fill, ends));
         series.metrics.set_source_lag(&series.labels, records);
+        for (place, ends) in ends.iter().flatten() {
+            let cursor = fill.source.cursors.get(&place.partition);
+            if let Some(cursor) = cursor.filter(|_| fill.source.topic == place.topic)
+                && *cursor < ends.start.0
+            {
+                skips.deleted(*place, *cursor, ends.start).await;
+            }
+        }
         sleep(REST).await;
         tokio::select! {
             biased;

@@ -21,6 +21,8 @@ const READ_BYTES: usize = 512 << 10;
 struct Part {
     partition: i32,
     run: Run,
+    /// The log started beyond the requested offset.
+    is_overtaken: bool,
 }
 
 pub(crate) struct Reader {
@@ -82,6 +84,12 @@ impl Reader {
         Ok(())
     }
 
+    /// After [`Self::more`]: its partition and the start of that log, if the read had to go on from there.
+    pub(crate) fn overtaken(&self) -> Option<(i32, Offset)> {
+        let part = self.ready.back().filter(|part| part.is_overtaken)?;
+        Some((part.partition, part.run.start_offset()))
+    }
+
     /// The next of what is read, and where it lies.
     pub(crate) fn next(&mut self) -> Option<(i32, Record)> {
         loop {
@@ -129,8 +137,13 @@ impl Reader {
         self.readings.push(Box::pin(async move {
             loop {
                 let run = leaders.read(place, from, bytes_max).await?;
-                if !run.is_at_end() {
-                    return Ok(Part { partition, run });
+                let is_overtaken = run.start_offset() > from;
+                if is_overtaken || !run.is_at_end() {
+                    return Ok(Part {
+                        partition,
+                        run,
+                        is_overtaken,
+                    });
                 }
                 from = run.next_offset();
                 leaders.moved(place, from).await;

@@ -26,6 +26,7 @@ fn there(spec: &QueueSpec) -> admin::Queue {
         held: None,
         converting: false,
         conversion_failure: None,
+        skipped_records: None,
         consumers: None,
     }
 }

@@ -273,6 +273,7 @@ impl Shard {
                 ..Queue::clone(holder)
             }),
             source: self.state.sources.get(&id).cloned().unwrap_or_default(),
+            skipped_records: self.skipped_records(id),
             room: Room::of_inbox(
                 ledger.inbox.unwritten.len() as u64,
                 ledger.inbox.unwritten_bytes,

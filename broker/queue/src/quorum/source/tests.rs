@@ -122,6 +122,62 @@ async fn what_finds_no_room_comes_again() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn skipped_records_count_once_and_are_in_snapshots() {
+    let mut fixture = Fixture::new(&[]);
+    fixture.feed(TOPIC, part(None, &["a"]));
+    assert_eq!(fixture.fill().skipped_records, None);
+    fixture.apply(&Command::Adopt {
+        level: skips::LEVEL,
+    });
+    let feed = Feed {
+        queue: 1,
+        topic: TOPIC,
+        parts: vec![Part {
+            to: 10,
+            ..part(Some(1), &[])
+        }],
+    };
+    let skip = Command::Skip { feed, records: 9 };
+    assert_eq!(fixture.apply(&skip), [1_u8][..]);
+    assert_eq!(fixture.apply(&skip), [0_u8][..], "sent twice");
+
+    let mut other = Fixture::new(&[]);
+    other
+        .shard
+        .restore(&mut Cursor::new(bytes_of(&fixture.shard)))
+        .unwrap();
+    assert_eq!(other.fill().skipped_records, Some(9));
+    assert!(other.feed(TOPIC, part(Some(10), &["b"])));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_halves_of_a_feed_bring_in_all_of_it() {
+    let mut fixture = Fixture::new(&[]);
+    let second = Part {
+        partition: 1,
+        to: 7,
+        ..part(None, &["d"])
+    };
+    let parts = vec![part(None, &["a", "b", "c"]), second];
+    let mut feeds = vec![Feed {
+        queue: 1,
+        topic: TOPIC,
+        parts,
+    }];
+    while let Some(mut feed) = feeds.pop() {
+        match feed.split_off() {
+            Some(later) => feeds.extend([later, feed]),
+            None => {
+                assert_eq!(feed.parts[0].messages.len(), 1);
+                assert_eq!(fixture.apply(&Command::Feed(feed)), [1_u8][..]);
+            }
+        }
+    }
+    assert_eq!(fixture.ready(), 4);
+    assert_eq!(fixture.fill().source.cursors, [(0, 3), (1, 7)].into());
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn snapshots_keep_how_far_topics_have_come() {
     let mut fixture = Fixture::new(&[]);
     fixture.feed(TOPIC, part(None, &["a"]));

@@ -64,6 +64,11 @@ pub(super) async fn run(target: &Target, vhost: &str, args: Args) -> Result<()> 
         section(&bindings(&description))?;
         section(&consumer_table(&description))?;
         super::convert::note_state(&description.queue);
+        if let Some(records) = description.queue.skipped_records {
+            note(&format!(
+                "the queue has skipped {records} records of its topic, which were deleted before it took them or were too large for its shard"
+            ));
+        }
         if description.details.is_none() {
             note("an older broker does not tell the policies and the bindings of a queue");
         }
