@@ -13,7 +13,7 @@ metadata:
     app.kubernetes.io/name: millrace
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "millrace"
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
 ---
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
@@ -22,7 +22,7 @@ metadata:
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: millrace
     app.kubernetes.io/name: millrace
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
   name: backups.millrace.dev
 spec:
   group: millrace.dev
@@ -366,7 +366,7 @@ metadata:
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: millrace
     app.kubernetes.io/name: millrace
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
   name: brokerclusters.millrace.dev
 spec:
   group: millrace.dev
@@ -8545,7 +8545,7 @@ metadata:
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: millrace
     app.kubernetes.io/name: millrace
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
   name: consumergroups.millrace.dev
 spec:
   group: millrace.dev
@@ -9753,7 +9753,7 @@ metadata:
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: millrace
     app.kubernetes.io/name: millrace
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
   name: eventcontracts.millrace.dev
 spec:
   group: millrace.dev
@@ -10543,7 +10543,7 @@ metadata:
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: millrace
     app.kubernetes.io/name: millrace
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
   name: exchanges.millrace.dev
 spec:
   group: millrace.dev
@@ -11937,7 +11937,7 @@ metadata:
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: millrace
     app.kubernetes.io/name: millrace
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
   name: links.millrace.dev
 spec:
   group: millrace.dev
@@ -12885,7 +12885,7 @@ metadata:
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: millrace
     app.kubernetes.io/name: millrace
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
   name: queues.millrace.dev
 spec:
   group: millrace.dev
@@ -14021,7 +14021,7 @@ metadata:
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: millrace
     app.kubernetes.io/name: millrace
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
   name: restores.millrace.dev
 spec:
   group: millrace.dev
@@ -14573,7 +14573,7 @@ metadata:
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: millrace
     app.kubernetes.io/name: millrace
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
   name: schemas.millrace.dev
 spec:
   group: millrace.dev
@@ -15199,7 +15199,7 @@ metadata:
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: millrace
     app.kubernetes.io/name: millrace
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
   name: topics.millrace.dev
 spec:
   group: millrace.dev
@@ -16379,7 +16379,7 @@ metadata:
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: millrace
     app.kubernetes.io/name: millrace
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
   name: users.millrace.dev
 spec:
   group: millrace.dev
@@ -17565,7 +17565,7 @@ metadata:
     app.kubernetes.io/name: millrace
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "millrace"
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
 rules:
   # Reads the resources.
   - apiGroups: [millrace.dev]
@@ -17647,7 +17647,7 @@ metadata:
     app.kubernetes.io/name: millrace
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "millrace"
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
 rules:
   # A broker's rack is a label of its node. A local volume names its node by a label. A majority moves to a free node.
   - apiGroups: [""]
@@ -17671,7 +17671,7 @@ metadata:
     app.kubernetes.io/name: millrace
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "millrace"
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
   - apiGroups: [millrace.dev]
@@ -17686,7 +17686,7 @@ metadata:
     app.kubernetes.io/name: millrace
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "millrace"
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
@@ -17705,7 +17705,7 @@ metadata:
     app.kubernetes.io/name: millrace
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "millrace"
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: "millrace:millrace" }
 subjects: [{ kind: ServiceAccount, name: millrace, namespace: "millrace" }]
 ---
@@ -17717,7 +17717,7 @@ metadata:
     app.kubernetes.io/name: millrace
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "millrace"
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: "millrace:millrace-nodes" }
 subjects: [{ kind: ServiceAccount, name: millrace, namespace: "millrace" }]
 ---
@@ -17731,7 +17731,7 @@ metadata:
     app.kubernetes.io/name: millrace
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "millrace"
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
 rules:
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
@@ -17750,7 +17750,7 @@ metadata:
     app.kubernetes.io/name: millrace
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "millrace"
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: millrace-lease }
 subjects: [{ kind: ServiceAccount, name: millrace, namespace: "millrace" }]
 ---
@@ -17763,7 +17763,7 @@ metadata:
     app.kubernetes.io/name: millrace
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "millrace"
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
 spec:
   replicas: 1
   selector:
@@ -17777,7 +17777,7 @@ spec:
         app.kubernetes.io/name: millrace
         app.kubernetes.io/component: operator
         app.kubernetes.io/instance: "millrace"
-        app.kubernetes.io/version: "0.3.0"
+        app.kubernetes.io/version: "0.4.0"
     spec:
       serviceAccountName: millrace
       terminationGracePeriodSeconds: 20
@@ -17788,13 +17788,13 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: operator
-          image: millrace:0.3.0
+          image: millrace:0.4.0
           imagePullPolicy: IfNotPresent
           command: [/millrace]
           args: [operator, --lease-name, millrace]
           env:
             - { name: RUST_LOG, value: "info" }
-            - { name: MILLRACE_BROKER_IMAGE, value: "millrace:0.3.0" }
+            - { name: MILLRACE_BROKER_IMAGE, value: "millrace:0.4.0" }
             - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: MILLRACE_LEASE_NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
             - { name: MILLRACE_DELETION_LIMIT, value: "10" }
