@@ -12,7 +12,7 @@ use machine::{
 };
 use model::{
     BrokerId, Epoch, Offset, TopicPartition,
-    batch::{Batch, Builder},
+    batch::{self, Batch, Builder},
 };
 
 use crate::{
@@ -48,6 +48,8 @@ pub(crate) struct Producer {
     /// Records of each batch, by its first: the same whenever it is sent.
     sizes: BTreeMap<u64, u64>,
     sizes_upto: u64,
+    /// The delivery time of each delayed batch, by its first record.
+    due_ms: BTreeMap<u64, i64>,
 }
 
 #[derive(Debug)]
@@ -83,11 +85,16 @@ impl Producer {
             next_attempt: 0,
             sizes: BTreeMap::new(),
             sizes_upto: 0,
+            due_ms: BTreeMap::new(),
         }
     }
 
     pub(crate) fn is_idle(&self) -> bool {
-        self.under_way.is_empty() && (!self.idempotent || self.acknowledged >= self.sent_upto())
+        self.under_way.is_empty()
+    }
+
+    pub(crate) fn is_answered(&self) -> bool {
+        self.is_idle() && (!self.idempotent || self.acknowledged >= self.sent_upto())
     }
 
     fn batch(&self, index: usize, first: u64, count: u64) -> Batch {
@@ -96,13 +103,22 @@ impl Producer {
             let sequence = i32::try_from(first).unwrap();
             builder = builder.producer(1000 + index as i64, 0, sequence);
         }
+        let due_ms = self.due_ms.get(&first).copied();
         for number in first..first + count {
             let value = value(index, number);
             // Sizes differ: batches end anywhere in a sector.
             let size = usize::try_from(number * 131 % 700).unwrap();
-            record::push(&mut builder, value, size);
+            // The records of one batch are due at different times.
+            let due_ms = due_ms.map(|ms| ms + i64::try_from(size).unwrap());
+            record::push_due(&mut builder, value, size, due_ms);
         }
-        Batch::parse(&builder.build().unwrap()).unwrap()
+        let bytes = builder.build().unwrap();
+        let bytes = if due_ms.is_some() {
+            batch::hold(bytes)
+        } else {
+            bytes
+        };
+        Batch::parse(&bytes).unwrap()
     }
 }
 
@@ -169,13 +185,48 @@ impl World {
                 self.send_batch(index, 1);
             }
         }
-        let after = self.plan.dice.between(1_000, 40_000);
+        let mut after = self.plan.dice.between(1_000, 40_000);
+        if rough && self.plan.tiers && self.plan.dice.chance(3) {
+            // Its connection breaks. By the time of its retries, only the store may have their batches.
+            self.count("late retry");
+            self.producers[index].under_way.clear();
+            after = self.plan.dice.between(1_000_000, 8_000_000);
+        }
         self.later(after, Event::Producer(index));
     }
 
+    /// Each idempotent producer sends some of its last batches again, as if their answers had been lost.
+    pub(crate) fn lose_last_answers(&mut self) {
+        for (index, producer) in self.producers.iter_mut().enumerate() {
+            let at = producer.partition;
+            // A batch that was deleted on request is not recognised, as in Kafka.
+            let kept = self.ledger.history(at, self.ledger.first_kept(at));
+            let mut own = kept.filter(|(_, value)| {
+                record::producer_of(*value) == index && !record::is_release(*value)
+            });
+            let Some((_, oldest)) = own.next().filter(|_| producer.idempotent) else {
+                continue;
+            };
+            let count = 1 + self.plan.dice.index(UNDER_WAY_MAX);
+            let last = producer.sizes.keys().rev().take(count);
+            if let Some(first) = last.filter(|first| value(index, **first) >= oldest).min() {
+                producer.acknowledged = producer.acknowledged.min(*first);
+                producer.under_way.clear();
+            }
+        }
+    }
+
+    pub(crate) fn has_answered_producers(&self) -> bool {
+        self.producers.iter().all(Producer::is_answered)
+    }
+
     fn send_batch(&mut self, index: usize, count: u64) {
-        let delay = self.client_delay();
+        let (delay, wall_ms) = (self.client_delay(), record::TIMESTAMP + self.now_ms());
         let producer = &mut self.producers[index];
+        if self.plan.delays && producer.next >= producer.sent_upto() && self.plan.dice.chance(50) {
+            let wait_ms = self.plan.dice.one_of(&[0, 100, 500, 3_000]).unwrap();
+            producer.due_ms.insert(producer.next, wall_ms + wait_ms);
+        }
         let count = producer.batch_at(count);
         let (first, to) = (producer.next, producer.broker);
         let attempt = Attempt {
@@ -299,6 +350,12 @@ impl World {
                 })) if self.plan.compacts && given < expected => {
                     producer.acknowledged = producer.acknowledged.max(sent.first + sent.count);
                 }
+                // An unclean election has lost the batches before this one.
+                Err(Some(Refusal::OutOfOrder {
+                    given, expected, ..
+                })) if self.ledger.has_forgotten(producer.partition) && given > expected => {
+                    producer.acknowledged = producer.acknowledged.max(sent.first + sent.count);
+                }
                 Err(refusal) => {
                     producer.draining = true;
                     let wronged = matches!(
@@ -348,7 +405,7 @@ impl World {
         }
         consumer.epoch = epoch;
         let tiered = node.leads(partition, epoch).map(|hosted| &hosted.local);
-        let tiered = tiered.and_then(|local| self.store.read(local, consumer.next));
+        let tiered = tiered.and_then(|local| self.store.read(local, consumer.next, self.now_us));
         let Some(read) = tiered.or_else(|| read(node, partition, epoch, consumer.next)) else {
             return;
         };
@@ -416,6 +473,6 @@ fn read(
         .ok()?;
     let batches = runs
         .into_iter()
-        .flat_map(|run| model::batch::split(run).unwrap());
+        .flat_map(|run| batch::split(run).unwrap());
     Some(Ok(batches.collect()))
 }

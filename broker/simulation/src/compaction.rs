@@ -4,9 +4,9 @@ use std::io;
 use std::sync::atomic::AtomicBool;
 
 use bytes::Bytes;
-use commitlog::{Codec, Compacted, Error, Means, Policy};
-use model::TopicPartition;
+use commitlog::{Codec, Compacted, Error, Means, Policy, PurgeLimit};
 use model::batch::Batch;
+use model::{Offset, TopicPartition};
 use replica::CompactionTask;
 
 use crate::Mutation;
@@ -58,7 +58,7 @@ impl World {
     /// A leader's cleaner falls far behind those of its followers. One cleaner stalls at a time.
     fn stall_cleaner(&mut self) {
         let is_stalled = |node: &Node| self.now_us < node.cleans_from_us;
-        if !self.is_rough() || self.nodes.iter().any(is_stalled) || !self.plan.dice.chance(300) {
+        if !self.is_rough() || self.nodes.iter().any(is_stalled) || !self.plan.dice.chance(500) {
             return;
         }
         if let Some(leader) = self.state_of(self.partitions()[0]).leader {
@@ -112,7 +112,13 @@ impl World {
     }
 }
 
-fn run(task: CompactionTask, mutation: Option<Mutation>) -> Result<Option<Compacted>, Error> {
+fn run(mut task: CompactionTask, mutation: Option<Mutation>) -> Result<Option<Compacted>, Error> {
+    if mutation.is_some_and(Mutation::ignores_purges) {
+        task.compaction.limit_purge(PurgeLimit {
+            below: Offset(i64::MAX),
+            delay_ms: 0,
+        });
+    }
     task.compaction.run(&Means {
         codec: &Uncompressed,
         keys_bytes_max: 1 << 16,
@@ -121,7 +127,6 @@ fn run(task: CompactionTask, mutation: Option<Mutation>) -> Result<Option<Compac
             Some(Mutation::CompactWithAborted) => Ok(Vec::new()),
             _ => task.aborted.overlapping(range),
         },
-        removes_markers: task.removes_markers,
         stop: &AtomicBool::new(false),
         pace: &|_| (),
     })

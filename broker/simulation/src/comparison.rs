@@ -7,6 +7,7 @@ use model::batch::{self, Batch};
 use model::{Offset, TopicPartition};
 
 use crate::client::Producer;
+use crate::delaying::Releases;
 use crate::node::Hosted;
 use crate::quorum::place;
 use crate::record::{self, Value};
@@ -14,7 +15,7 @@ use crate::transactions::Transactor;
 use crate::world::World;
 
 impl World {
-    /// The clients are idle, no partition moves, and every replica is in sync and has everything.
+    /// The clients are idle, no partition moves, and every replica is in sync and has everything. No delayed record waits.
     pub(crate) fn is_whole(&self) -> bool {
         let is_in_sync = |partition| {
             let (agreed, held) = (self.state_of(partition), self.replicas_of(partition));
@@ -32,6 +33,7 @@ impl World {
                     hosted.local.machine().membership().leader_epoch == agreed.leader_epoch
                         && Some(hosted.local.log().end_offset()) == end
                         && Some(hosted.shown.high_watermark) == end
+                        && hosted.local.held().0 == 0
                 })
         };
         self.producers.iter().all(Producer::is_idle)
@@ -98,6 +100,9 @@ impl World {
         }
         let is_idempotent = |index: usize| self.producers.get(index).is_some_and(|p| p.idempotent);
         for log in logs {
+            if let Err(violation) = Releases::check_log(&log) {
+                self.ledger.broken(violation);
+            }
             let records = log.iter().flat_map(record::records);
             let values: BTreeMap<Offset, Value> = records.filter(|(at, _)| *at >= start).collect();
             self.ledger

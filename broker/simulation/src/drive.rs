@@ -181,6 +181,9 @@ impl World {
                 return false;
             }
             self.act(n, *partition, effects);
+            if !self.release(n, *partition, now_ms) {
+                return false;
+            }
             self.publish(n, *partition);
         }
         true
@@ -247,10 +250,12 @@ impl World {
                 Some(partition)
             }
             Job::DeleteRecords { partition, before } if self.plan.tiers => {
+                self.note_committed(n, partition);
                 self.trim(n, partition, before);
                 None
             }
             Job::DeleteRecords { partition, before } => {
+                self.note_committed(n, partition);
                 let hosted = self.nodes[n].hosted.get_mut(&partition)?;
                 if hosted.local.machine().is_leading() {
                     let watermark = hosted.local.machine().high_watermark();
@@ -290,8 +295,20 @@ impl World {
                 leader,
                 session,
                 epoch,
-                answer,
+                mut answer,
             } => {
+                if let replica::Answer::Records { gaps, .. } = &mut answer
+                    && self.mutation.is_some_and(Mutation::ignores_purges)
+                {
+                    gaps.purged = Default::default();
+                }
+                let is_copied_again = self.nodes[n].hosted.get(&partition).is_some_and(|hosted| {
+                    matches!(answer, replica::Answer::Records { .. })
+                        && hosted.local.is_cut_by(&answer)
+                });
+                if is_copied_again {
+                    self.count("purged log copied again");
+                }
                 let Some(hosted) = self.nodes[n].hosted.get_mut(&partition) else {
                     self.applied(n, leader, session, partition, true);
                     return None;

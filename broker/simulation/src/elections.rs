@@ -2,7 +2,7 @@
 
 use machine::metadata::command::Command;
 use machine::metadata::longest::{self, LogEnd, Logs};
-use machine::metadata::recovery::{LEVEL, Request};
+use machine::metadata::recovery::Request;
 use machine::metadata::restarted::{Kept, LastLife};
 use model::TopicPartition;
 
@@ -29,7 +29,7 @@ impl World {
         if self.plan.compares_logs {
             let registrations = self.quorum.image().registrations();
             self.command(Command::FinalizeLevel {
-                level: LEVEL.0,
+                level: self.plan.level,
                 registrations,
             });
             let min = self.plan.in_sync_min;

@@ -175,6 +175,7 @@ pub(crate) enum Event {
     Transactor(usize),
     // The administrator, and the timer of the cleaners.
     Mirror,
+    ReplaceFollower,
     Reassign,
     Compact,
     MaintainTier,

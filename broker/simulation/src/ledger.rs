@@ -8,8 +8,9 @@ use std::collections::BTreeMap;
 
 use model::{Epoch, Offset, TopicPartition, batch};
 
+use crate::delaying::Releases;
 use crate::event::NodeId;
-use crate::record::{Value, is_tombstone, key_of, records};
+use crate::record::{Value, is_release, is_tombstone, key_of, records};
 use crate::transactions;
 
 #[derive(Debug, Default)]
@@ -18,6 +19,7 @@ pub(crate) struct Ledger {
     observed: BTreeMap<(TopicPartition, Offset), Value>,
     /// `observed` has every committed record below this offset, unless it was deleted first.
     committed_upto: BTreeMap<TopicPartition, Offset>,
+    releases: BTreeMap<TopicPartition, Releases>,
     /// Somebody asked for what is before to be deleted.
     deleted: BTreeMap<TopicPartition, Offset>,
     /// See [`Self::forget`].
@@ -81,12 +83,26 @@ impl Ledger {
     pub(crate) fn committed(&mut self, at: TopicPartition, batch: &batch::Batch) {
         self.observed(at, batch);
         self.committed_upto.insert(at, batch.header.next_offset());
+        if let Err(violation) = self.releases.entry(at).or_default().observe(batch) {
+            self.broken(violation);
+        }
+    }
+
+    /// Also covers the delayed records that were deleted since.
+    pub(crate) fn check_releases(&self, at: TopicPartition) -> Result<(), String> {
+        self.releases
+            .get(&at)
+            .map_or(Ok(()), Releases::check_none_waits)
+    }
+
+    pub(crate) fn has_forgotten(&self, at: TopicPartition) -> bool {
+        self.forgotten.contains_key(&at)
     }
 
     /// `None` after an unclean election, because two leaders may then commit different records.
     pub(crate) fn committed_upto(&self, at: TopicPartition) -> Option<Offset> {
         let upto = self.committed_upto.get(&at).copied().unwrap_or_default();
-        (!self.forgotten.contains_key(&at)).then_some(upto)
+        (!self.has_forgotten(at)).then_some(upto)
     }
 
     /// The records that were committed from `start` on, with those of aborted transactions.
@@ -199,7 +215,7 @@ impl Ledger {
         all.extend(self.history(at, start));
         for (offset, value) in &all {
             let producer = usize::try_from(value >> 40).unwrap();
-            if !idempotent(producer) {
+            if !idempotent(producer) || is_release(*value) {
                 continue;
             }
             let before = last.insert(producer, *value);

@@ -20,6 +20,7 @@
 mod client;
 mod compaction;
 mod comparison;
+mod delaying;
 mod dice;
 mod disk;
 mod drive;
@@ -37,9 +38,11 @@ mod reading;
 mod reassignment;
 mod record;
 mod session;
+mod store;
 mod summaries;
 mod tiering;
 mod transactions;
+mod unclean;
 mod world;
 
 pub use mutation::Mutation;

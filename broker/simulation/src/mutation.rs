@@ -23,10 +23,16 @@ pub enum Mutation {
     DeleteBeforePublication,
     /// A replica changes its role before it knows the partition's tier.
     LeadBeforeTier,
+    /// Compaction removes tombstones whatever a replica lacks, and that replica goes on with its old log.
+    MissTombstones,
+    /// The same, for transaction markers.
+    MissMarkers,
+    /// A replica does without the producers of its tiered records while the object store is down.
+    GiveUpOnProducers,
 }
 
 impl Mutation {
-    pub const ALL: [Self; 10] = [
+    pub const ALL: [Self; 13] = [
         Self::ReadUndecided,
         Self::SkipVerification,
         Self::TruncateByWatermark,
@@ -37,5 +43,24 @@ impl Mutation {
         Self::CompactWithAborted,
         Self::DeleteBeforePublication,
         Self::LeadBeforeTier,
+        Self::MissTombstones,
+        Self::MissMarkers,
+        Self::GiveUpOnProducers,
     ];
+
+    /// Whether `violation` shows this mistake. One rule protects tombstones and markers, and each loss must be noticed.
+    pub fn is_shown_by(self, violation: &str) -> bool {
+        match self {
+            Self::MissTombstones => violation.starts_with("[I17]"),
+            Self::MissMarkers => violation.starts_with("[I4]"),
+            Self::GiveUpOnProducers => ["[I3]", "[I6]"]
+                .iter()
+                .any(|name| violation.starts_with(name)),
+            _ => true,
+        }
+    }
+
+    pub(crate) fn ignores_purges(self) -> bool {
+        matches!(self, Self::MissTombstones | Self::MissMarkers)
+    }
 }

@@ -1,5 +1,7 @@
 //! What a seed decides before anything happens: the cluster, its promise, and how rough it gets.
 
+use machine::metadata::feature::Levels;
+
 use crate::dice::Dice;
 
 /// What a topic promises, and so which faults are fair.
@@ -34,12 +36,18 @@ pub(crate) struct Plan {
     pub(crate) calm_ms: u64,
     /// Milliseconds until everything is mended.
     pub(crate) rough_ms: u64,
+    /// Milliseconds until the last upload. An unclean election loses no record if that comes after the last write.
+    pub(crate) uploads_ms: u64,
     /// Milliseconds that each node's clock is ahead.
     pub(crate) skew_max_ms: u64,
     /// The seed of the transactional producers, if the run has any.
     pub(crate) transactions: Option<u64>,
-    /// The cluster is at level 10.
+    /// The cluster is at level 10 or later.
     pub(crate) compares_logs: bool,
+    /// The level of such a cluster: 10, or the newest.
+    pub(crate) level: i16,
+    /// Some batches have a delivery time. That needs a topic without compaction.
+    pub(crate) delays: bool,
     /// Partitions are reassigned, and the topic has one more partition without clients.
     pub(crate) reassigns: bool,
     /// The topic is compacted, and no record is deleted by offset.
@@ -67,12 +75,14 @@ impl Plan {
         };
         let nodes = 3 + dice.index(3);
         let has_absences = dice.chance(400);
+        let transactions = (seed % 3 == 2).then_some(!seed);
         let compacts = seed % 5 < 2;
-        let calm_ms = if compacts && dice.chance(600) {
+        let calm_ms = if compacts && dice.chance(750) {
             4_000
         } else {
             1_000
         };
+        let rough_ms = calm_ms + dice.between(3_000, 11_000) + 6_000 * u64::from(has_absences);
         Self {
             nodes,
             calm_ms,
@@ -86,11 +96,18 @@ impl Plan {
             delay_max_us: dice.one_of(&[1_000, 10_000, 80_000]).unwrap_or(1_000),
             loss_per_mille: dice.one_of(&[0, 0, 5, 50]).unwrap_or(0),
             fault_every_ms: dice.one_of(&[150, 400, 1_000]).unwrap_or(400),
-            rough_ms: calm_ms + dice.between(3_000, 11_000) + 6_000 * u64::from(has_absences),
+            rough_ms,
+            uploads_ms: rough_ms + 3_000 * dice.roll(2),
+            level: if dice.chance(200) {
+                10
+            } else {
+                Levels::BUILD.max
+            },
+            delays: !compacts && dice.chance(400),
             skew_max_ms: dice.one_of(&[0, 50, 60_000]).unwrap_or(0),
-            transactions: (seed % 3 == 2).then_some(!seed),
+            transactions,
             compares_logs: seed % 2 == 1,
-            reassigns: nodes > 3 && seed % 7 < 4,
+            reassigns: nodes > 3 && (seed % 7 < 4 || (compacts && transactions.is_some())),
             compacts,
             tiers: seed % 2 == 1 && seed % 5 > 2,
             mirrors: false,
@@ -106,6 +123,7 @@ impl Plan {
             reassigns: false,
             compacts: false,
             tiers: false,
+            delays: false,
             ..Self::draw(seed)
         }
     }

@@ -96,6 +96,7 @@ impl World {
         if self.plan.mirrors {
             return Ok(());
         }
+        self.ledger.check_releases(partition)?;
         let written = self.ledger.history(partition, start);
         let written = Vec::from_iter(written.filter(|(_, value)| is_committed(*value)));
         if !self.plan.compacts && shown != written {

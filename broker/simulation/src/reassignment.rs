@@ -23,6 +23,15 @@ impl World {
         }
     }
 
+    /// A new replica copies a log that has been compacted without any fault.
+    pub(crate) fn replace_follower(&mut self) {
+        let partition = self.partitions()[0];
+        let mut target = self.state_of(partition).replicas.clone();
+        let mut brokers = self.nodes.iter().map(Node::broker);
+        target[2] = brokers.find(|broker| !target.contains(broker)).unwrap();
+        self.submit_move(partition, Some(target));
+    }
+
     /// The leader learns of this move last. No fault follows, so no new session repeats a report that it has missed.
     pub(crate) fn move_idle_partition(&mut self) {
         let (idle, target) = (self.partitions().pop().unwrap(), self.draw_replicas());

@@ -1,11 +1,15 @@
 //! The records of a run. A record's number decides its key, and whether it is a tombstone.
 
 use model::Offset;
-use model::batch::{Batch, Builder};
+use model::batch::{Batch, Builder, DELIVER_AT};
 
 /// A record, as told from every other: its producer in the upper half, its number in the lower.
 pub(crate) type Value = u64;
 
+/// The time of every record, and of the run's start.
+pub(crate) const TIMESTAMP: i64 = 1_700_000_000_000;
+/// Tells the release of a delayed record from the record that waited.
+const RELEASE: Value = 1 << 39;
 /// A tombstone has no body, so every record names itself in this header.
 const NAME: &[u8] = b"n";
 /// The keys that a producer writes for the whole run.
@@ -19,6 +23,14 @@ pub(crate) fn value(producer: usize, number: u64) -> Value {
 
 pub(crate) fn producer_of(value: Value) -> usize {
     usize::try_from(value >> 40).unwrap()
+}
+
+pub(crate) fn release_of(value: Value) -> Value {
+    value | RELEASE
+}
+
+pub(crate) fn is_release(value: Value) -> bool {
+    value & RELEASE != 0
 }
 
 fn number_of(value: Value) -> u64 {
@@ -48,13 +60,20 @@ pub(crate) fn is_tombstone(value: Value) -> bool {
 
 /// Appends the record `value`. Its body has `size` bytes, unless it is a tombstone.
 pub(crate) fn push(builder: &mut Builder, value: Value, size: usize) {
+    push_due(builder, value, size, None);
+}
+
+/// As [`push`], with a delivery time.
+pub(crate) fn push_due(builder: &mut Builder, value: Value, size: usize, due_ms: Option<i64>) {
     let body = (!is_tombstone(value)).then(|| vec![b'v'; size]);
-    builder.push_with_headers(
-        1_700_000_000_000,
-        Some(&key_of(value).to_be_bytes()),
-        body.as_deref(),
-        &[(NAME, Some(&value.to_be_bytes()))],
+    let (name, due) = (value.to_be_bytes(), due_ms.map(|ms| ms.to_string()));
+    let mut headers = vec![(NAME, Some(name.as_slice()))];
+    headers.extend(
+        due.as_ref()
+            .map(|due| (DELIVER_AT.as_bytes(), Some(due.as_bytes()))),
     );
+    let key = key_of(value).to_be_bytes();
+    builder.push_with_headers(TIMESTAMP, Some(&key), body.as_deref(), &headers);
 }
 
 /// Offsets and values of a batch.
@@ -64,7 +83,10 @@ pub(crate) fn records(batch: &Batch) -> Vec<(Offset, Value)> {
         let record = record.unwrap();
         let (_, name) = record.headers.iter().find(|(key, _)| key == NAME).unwrap();
         let value = u64::from_be_bytes(*name.as_ref().unwrap().first_chunk().unwrap());
-        (record.offset, value)
+        match batch.header.is_handed_over() {
+            true => (record.offset, release_of(value)),
+            false => (record.offset, value),
+        }
     });
     read.collect()
 }

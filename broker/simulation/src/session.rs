@@ -222,12 +222,8 @@ fn watermarks(
         if high_watermark > entry.told {
             entry.told = high_watermark;
             entry.sent = true;
-            let answer = Answer::Records {
-                from: entry.standing.position.next,
-                high_watermark,
-                log_start: hosted.local.reader().start_offset(),
-                batches: Vec::new(),
-            };
+            let from = entry.standing.position.next;
+            let answer = Answer::without_batches(hosted.local.reader(), from, high_watermark);
             found.push((*partition, epoch, answer));
         }
     }

@@ -25,7 +25,7 @@ use crate::{
     mirroring::Link,
     node::{Node, Place},
     quorum::Quorum,
-    tiering::Store,
+    store::Store,
     transactions::Transactor,
 };
 
@@ -197,6 +197,7 @@ impl World {
         self.later(1_000, Event::Supervise);
         self.later(self.plan.calm_ms * 1000, Event::Fault);
         if self.plan.reassigns {
+            self.later(self.plan.calm_ms * 900, Event::ReplaceFollower);
             self.later(self.plan.calm_ms * 1000, Event::Reassign);
         }
         if self.plan.compacts {
@@ -244,6 +245,9 @@ impl World {
             let may_lose = self.plan.tiers && self.plan.transactions.is_none();
             if may_lose && self.ledger.violation().is_none() {
                 self.elect_empty_disk();
+            } else if !self.has_answered_producers() {
+                self.heal_until(Self::has_answered_producers);
+                self.compare();
             }
         }
         Outcome {
@@ -341,6 +345,7 @@ impl World {
             Event::Consumer(index) if index < self.consumers.len() => self.consume(index),
             Event::Transactor(number) => self.transact(number),
             Event::Mirror => self.run_link(),
+            Event::ReplaceFollower => self.replace_follower(),
             Event::Reassign => self.reassign(),
             Event::Compact => self.schedule_compaction(),
             Event::MaintainTier => self.schedule_tier_maintenance(),

@@ -96,6 +96,11 @@ fn no_seed_breaks_a_promise() {
         "compaction",
         "long absence",
         "leader changed during a copy",
+        "purged log copied again",
+        "release",
+        "refill",
+        "store outage",
+        "late retry",
         "local deletion",
         "trim",
         "tiered records not copied",
@@ -149,7 +154,7 @@ fn every_planted_mistake_is_found() {
     for mutation in Mutation::ALL {
         let found = std::sync::Mutex::new(None);
         each(0..SEEDS_TO_FIND, Some(mutation), false, |seed, outcome| {
-            if let Some(violation) = outcome.violation {
+            if let Some(violation) = outcome.violation.filter(|how| mutation.is_shown_by(how)) {
                 found.lock().unwrap().get_or_insert((seed, violation));
                 return false;
             }
