@@ -42,6 +42,7 @@ pub mod registry;
 mod restart;
 pub mod restarted;
 pub mod restore;
+pub mod seal;
 pub mod security;
 pub mod shard;
 pub mod submission;
@@ -81,6 +82,7 @@ impl Image {
         let reply = self.carry_out(command, now_ms);
         if let (Some(broker), Ok(_)) = (changed, &reply) {
             topology::moving::broker_changed(self, broker);
+            self.seals.broker_changed(broker);
         }
         if self.brokers != brokers || self.cordoned.len() != cordoned {
             rebalance::zones_changed(self, now_ms);
@@ -262,6 +264,7 @@ impl Image {
             Command::Archive(request) => archive::carry_out(self, request, now_ms),
             Command::Restore(request) => restore::carry_out(self, request, now_ms),
             Command::Link(request) => link::carry_out(self, request, now_ms),
+            Command::Seal(request) => seal::carry_out(self, request),
             Command::Recovery(request) => Ok(recovery::carry_out(self, request)),
             Command::Rebalance(request) => rebalance::carry_out(self, request, now_ms),
             Command::SetApplied {
@@ -284,6 +287,15 @@ impl Image {
                 Ok(reply)
             }
             Command::EndShardChange { shard, epoch } => shard::end(self, shard, epoch),
+            command @ Command::EndQueueMove {
+                id,
+                is_copied: true,
+                ..
+            } => {
+                let reply = topology::carry_out(self, command)?;
+                self.seals.queue_moved(id);
+                Ok(reply)
+            }
             command => topology::carry_out(self, command),
         }
     }

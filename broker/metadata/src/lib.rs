@@ -54,6 +54,7 @@ mod producer_ids;
 mod quorum;
 mod registration;
 mod replica;
+pub mod seal;
 mod shards;
 mod stopping;
 mod submissions;

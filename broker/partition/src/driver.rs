@@ -208,7 +208,7 @@ impl Driver {
                 partition,
                 older,
                 below,
-            } => self.with(partition, |hosted| hosted.local.inherit(*older, below)),
+            } => self.with(partition, |hosted| hosted.inherit(older, below)),
             Job::Refill {
                 partition,
                 from,
@@ -237,6 +237,7 @@ impl Driver {
                 hosted.context.background.wrote(batch.bytes.len());
                 if judged_in
                     .is_some_and(|epoch| epoch != hosted.local.machine().membership().leader_epoch)
+                    || hosted.is_sealed_against(origin, acks)
                 {
                     hosted.turn_away(&batch.header, Refusal::NotLeader, now_ms, answer);
                     return;
@@ -266,6 +267,9 @@ impl Driver {
                     hosted.retention_released = below;
                     hosted.sweep(now_ms, Some(below));
                 });
+            }
+            Job::ReleaseCompaction { partition, below } => {
+                self.with(partition, |hosted| hosted.release_compaction(below, now_ms));
             }
             Job::Mirror { partition, job } => {
                 self.with(partition, |hosted| hosted.mirror(job, now_ms));

@@ -1,6 +1,8 @@
 //! What fronts and coordinators hold of one replica.
 
 mod checking;
+mod compacting;
+mod sealed;
 
 use std::sync::{
     Arc,
@@ -34,6 +36,8 @@ use super::{
     settings::Settings,
     tier::{Found, Remote, keeper::Keeper},
 };
+
+pub use compacting::CompactionDue;
 
 /// Why records could not be deleted.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -131,6 +135,7 @@ pub(super) struct Shared {
     pub suspected: AtomicBool,
     /// The start that guarded retention would have left at the last sweep.
     pub retention_due: AtomicI64,
+    pub compaction_due: parking_lot::Mutex<Option<CompactionDue>>,
     pub pins: Pins,
     /// The driver stores it before it deletes records by it.
     pub tier: ArcSwapOption<Tier>,

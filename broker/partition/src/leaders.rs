@@ -12,6 +12,7 @@
 
 mod frame;
 mod run;
+mod sealed;
 mod serving;
 #[cfg(feature = "testing")]
 pub mod simulated;

@@ -209,6 +209,7 @@ impl Follower {
     pub(super) fn follow(&mut self, image: &Image) {
         let mut toggled = self.update_guarded(image);
         toggled.extend(self.mirrors_in_new_phase(image));
+        toggled.extend(self.with_other_seals(image));
         self.tiers(image);
         for (_, change) in Changes::between(&self.told, image).topics() {
             self.topic(image, change);
@@ -226,6 +227,12 @@ impl Follower {
             epochs.before != epochs.after
         });
         let topics = moved.filter_map(|(id, _)| image.topics.get(id));
+        topics.map(|topic| topic.name.clone()).collect()
+    }
+
+    fn with_other_seals(&self, image: &Image) -> Vec<Arc<str>> {
+        let changed = Change::both(&self.told.seals.standing, &image.seals.standing).entries();
+        let topics = changed.filter_map(|(_, seal)| image.topics.get(&seal.latest()?.topic?));
         topics.map(|topic| topic.name.clone()).collect()
     }
 
@@ -388,6 +395,7 @@ impl Follower {
         };
         let mut settings = Settings::new(resolved, topic.due_up_to_ms);
         settings.is_retention_guarded = self.guarded.contains(&topic.name);
+        settings.seals = image.seals.of_topic(topic.id);
         settings.mirror = image.links.mirrors.get(&topic.id).map(|of| MirrorPhase {
             phase: of.phase.clone(),
             epoch: of.phase_epoch,

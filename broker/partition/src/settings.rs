@@ -26,6 +26,8 @@ pub(super) struct Settings {
     /// See [`crate::Handle::retention_due`].
     pub(super) is_retention_guarded: bool,
     pub(super) mirror: Option<MirrorPhase>,
+    /// See [`machine::metadata::seal`].
+    pub(super) seals: Vec<uuid::Uuid>,
 }
 
 /// The parts of the metadata that the replicas of a mirror obey.
@@ -67,6 +69,7 @@ impl Settings {
             in_sync_max: usize::MAX,
             is_retention_guarded: false,
             mirror: None,
+            seals: Vec::new(),
         }
     }
 
@@ -166,6 +169,15 @@ impl Settings {
         Retention {
             ms: ms.map(|ms| ms.saturating_add(t.delivery_delay_ms)),
             bytes: t.local_retention_bytes,
+        }
+    }
+
+    /// The age beyond which compaction does not wait for a failed record to be finished.
+    pub(super) fn failed_records_retention(&self) -> Retention {
+        let lag_max_ms = self.topic.max_compaction_lag_ms;
+        Retention {
+            ms: Some((self.topic.retention_ms).map_or(lag_max_ms, |ms| ms.min(lag_max_ms))),
+            bytes: None,
         }
     }
 

@@ -25,6 +25,7 @@ use broker_runtime::worker::{self, Worker};
 use commitlog::{Descriptors, Resources, Shutdown};
 use machine::metadata::changes::Changes;
 use machine::metadata::image::{Image, Queue, QueueKind};
+use machine::metadata::seal::Emptied;
 use model::BrokerId;
 use roaring::RoaringTreemap;
 use tokio::sync::oneshot;
@@ -311,7 +312,8 @@ impl Driver {
         if let Some(arriving) = self.arriving.get_mut(&id).filter(|of| of.is_complete()) {
             return arriving.keep(batch);
         }
-        let deleted = self.image.has_declared(id);
+        let deleted = self.image.has_declared(id)
+            && !self.image.seals.was_deleted_as_empty(Emptied::Queue(id));
         for Request { op, .. } in batch.requests {
             if self.elsewhere.contains(id) {
                 leaving::refuse(id, batch.session, op, &mut self.outbox);

@@ -133,7 +133,9 @@ pub(crate) fn apply(
             no_ack,
         } => Answer::Got(*call, machine.get(now_ms, key(*consumer), *no_ack, effects)),
         Op::Purge { call } => Answer::Called(*call, Reply::Purged(machine.purge(effects))),
-        Op::Stats { call } => Answer::Called(*call, Reply::Stats(stats(machine, now_ms))),
+        Op::Stats { call } | Op::Close { call, .. } => {
+            Answer::Called(*call, Reply::Stats(stats(machine, now_ms)))
+        }
         Op::Declared { call } => {
             machine.declared(now_ms);
             Answer::Called(*call, Reply::Stats(stats(machine, now_ms)))
@@ -208,6 +210,7 @@ pub(crate) fn missing(session: SessionKey, op: &Op, deleted: bool, outbox: &mut 
         | Op::Get { call, .. }
         | Op::Purge { call }
         | Op::Browse { call, .. }
+        | Op::Close { call, .. }
         | Op::Stats { call }
         | Op::Declared { call } => outbox.call(session, *call, Reply::NotFound),
         Op::Cancel { consumer } => outbox.push(

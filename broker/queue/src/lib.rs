@@ -15,6 +15,7 @@
 pub mod arguments;
 pub mod backup;
 pub mod browse;
+pub mod conditional;
 pub mod digest;
 pub mod dump;
 pub mod ledger;
@@ -27,6 +28,7 @@ mod admission;
 mod beginning;
 mod budget;
 mod classic;
+mod closure;
 mod dead_letter;
 mod deletion;
 pub mod group_size;
@@ -278,6 +280,7 @@ impl Queues {
         moving::follow(&links, &Image::default(), &image);
         links.spawn(follow(parts.metadata.watch(), image, links.clone()));
         let grace = links.config().stranded_grace;
+        tokio::spawn(metadata::seal::sweep(parts.metadata.clone()));
         tokio::spawn(stranded::sweep(parts.metadata, grace));
         let counted = Arc::downgrade(links.budget());
         tokio::spawn(broker_runtime::trim::when_quiet(move || {

@@ -410,6 +410,19 @@ impl Links {
         self.remote.get()?.salvage(home, queue).await
     }
 
+    /// See [`Remote::sealed_consumers`].
+    pub(super) async fn sealed_consumers(
+        &self,
+        broker: BrokerId,
+        queue: QueueId,
+        seal: Uuid,
+    ) -> Option<u32> {
+        self.remote
+            .get()?
+            .sealed_consumers(broker, queue, seal)
+            .await
+    }
+
     /// See [`Remote::ask_about_move`].
     pub(super) async fn ask_about_move(&self, broker: BrokerId, call: Bytes) -> Option<Bytes> {
         self.remote.get()?.ask_about_move(broker, call).await
@@ -589,6 +602,7 @@ pub(crate) fn unavailable(requests: Vec<Request>) -> Vec<Response> {
         | Op::Get { call, .. }
         | Op::Purge { call }
         | Op::Browse { call, .. }
+        | Op::Close { call, .. }
         | Op::Stats { call }
         | Op::Declared { call } => Some(Response::Called {
             call,

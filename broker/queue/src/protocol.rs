@@ -11,6 +11,7 @@ use machine::queue::{Balance, Credit, Grant};
 use model::BrokerId;
 use serde::{Deserialize, Serialize};
 
+use super::closure::Closure;
 use super::codec::Malformed;
 use super::pack::{Pack, Packed};
 use super::shared_store::Copies;
@@ -209,6 +210,11 @@ pub enum Op {
     /// The queue was declared again; answered as [`Op::Stats`]. Hosts know it from level 4 of the metadata on.
     Declared {
         call: u64,
+    },
+    /// Answered as [`Op::Stats`]. The host closes the queue if those meet the conditions. Needs level 11.
+    Close {
+        call: u64,
+        closure: Closure,
     },
 }
 

@@ -17,6 +17,7 @@ pub(crate) mod arriving;
 mod batch;
 mod bodies;
 mod body_log;
+mod closures;
 pub(crate) mod command;
 mod deadlines;
 mod effects;
@@ -61,6 +62,7 @@ use self::ahead::Ahead;
 use self::annotations::Annotated;
 use self::bodies::Bodies;
 use self::body_log::{BodyLog, Shelving};
+use self::closures::Closures;
 use self::command::Command;
 use self::deadlines::Deadlines;
 use self::keeper::Outlook;
@@ -142,6 +144,7 @@ struct State {
     is_held: bool,
     letters: Letters,
     annotated: Annotated,
+    closures: Closures,
     retention: Retention,
     ledgers: Ledgers,
     /// The ledger of each queue that a consumer reads. It follows from the rest.
@@ -267,6 +270,7 @@ impl Shard {
             Command::Adopt { level } => self.adopt(level, now_ms),
             Command::Configure { queue, arguments } => self.go_by(queue, Some(arguments), now_ms),
             Command::Buried { positions } => self.bury(positions),
+            Command::Reopen { seal } => self.reopen(seal),
             Command::Hold { is_held } => self.hold(is_held, now_ms),
         }
         Ok(Bytes::new())
@@ -479,6 +483,7 @@ impl StateMachine for Shard {
         let queues = self.state.queues.values().map(|hosted| &hosted.queue);
         self.outlook.restored(self.state.level, queues);
         self.outlook.set_held(self.state.is_held);
+        self.outlook.set_closures(&self.state.closures);
         self.touched.extend(self.state.queues.keys());
         self.publish_outlook(host::now_ms());
         Ok(())

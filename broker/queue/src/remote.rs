@@ -168,6 +168,17 @@ impl Remote {
         self.ask(home, &Frame::Salvage(queue)).await
     }
 
+    /// Asks a broker for its [consumers of a sealed stream](crate::stream::sealed::consumers).
+    pub(crate) async fn sealed_consumers(
+        &self,
+        broker: BrokerId,
+        queue: QueueId,
+        seal: uuid::Uuid,
+    ) -> Option<u32> {
+        let answer = self.ask(broker, &Frame::Consumers(queue, seal)).await?;
+        answer.as_ref().try_into().ok().map(u32::from_be_bytes)
+    }
+
     /// Passes a call of [`crate::moving`] to a broker, which may be this one.
     pub(crate) async fn ask_about_move(&self, broker: BrokerId, call: Bytes) -> Option<Bytes> {
         self.ask(broker, &Frame::Move(call)).await
@@ -371,6 +382,11 @@ impl Handler for Remote {
                     serde_json::to_vec(&salvaged).unwrap_or_default().into()
                 }
                 .boxed()
+            }
+            Ok(Frame::Consumers(queue, seal)) => {
+                let count = super::stream::sealed::consumers(&self.0.links, queue, seal);
+                let answer = count.map(|count| Bytes::copy_from_slice(&count.to_be_bytes()));
+                futures::future::ready(answer.unwrap_or_default()).boxed()
             }
             Ok(Frame::Move(call)) => super::moving::answer(self.0.links.clone(), call).boxed(),
             Ok(Frame::Classic(batches)) => {

@@ -20,6 +20,7 @@ mod partitioner;
 mod provisional;
 mod reader;
 mod record;
+pub(crate) mod sealed;
 mod start;
 mod window;
 
@@ -154,6 +155,7 @@ impl Streams {
                 | Op::Resume(..)
                 | Op::Modify { .. }
                 | Op::Get { .. }
+                | Op::Close { .. }
                 | Op::Purge { .. }
                 | Op::Browse { .. } => {
                     others.push(request);
@@ -197,8 +199,11 @@ impl Streams {
         }
         let partitions = partitions(&image, topic);
         let consumers = self.consumers.clone();
+        let (links, queue) = (self.links.clone(), queue.clone());
         self.links.spawn(async move {
-            consumer.run(attach.selection, partitions, attached).await;
+            if sealed::admits_consumer(&links, &queue).await {
+                consumer.run(attach.selection, partitions, attached).await;
+            }
             consumers.lock().remove(&key);
         });
         answer
@@ -219,10 +224,14 @@ impl Streams {
         }
     }
 
-    fn stats(&self, session: SessionKey, call: u64, queue: QueueId, topic: TopicId) {
+    fn consumer_count(&self, queue: QueueId) -> u32 {
         let consumers = self.consumers.lock();
         let consumers = consumers.values().filter(|c| c.queue.id == queue).count();
-        let consumers = u32::try_from(consumers).unwrap_or(u32::MAX);
+        u32::try_from(consumers).unwrap_or(u32::MAX)
+    }
+
+    fn stats(&self, session: SessionKey, call: u64, queue: QueueId, topic: TopicId) {
+        let consumers = self.consumer_count(queue);
         let (links, leaders) = (self.links.clone(), self.leaders.clone());
         self.links.spawn(async move {
             let reply = match messages(&links.image(), &leaders, topic).await {

@@ -71,6 +71,7 @@ impl From<Refusal> for Failure {
             | Refusal::FencedLeaderEpoch
             | Refusal::StalePartitionEpoch
             | Refusal::IneligibleReplica
+            | Refusal::SealLifted
             | Refusal::ConfigsChanged => (ErrorCode::Unavailable, None),
         };
         let failure = Self::new(code, message);

@@ -12,12 +12,13 @@ use axum::Json;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use broker_queue::arguments::{Invalid, are_stored, check_overrides, check_queue, stream_command};
+use broker_queue::conditional::{Kept, Unmet};
 use broker_queue::stream::{Defaults, Start};
 use broker_queue::{RewindError, SalvageError, Stats, group_size};
 use futures::future::join_all;
 use machine::metadata::command::{Command, Reply};
 use machine::metadata::image::{self, Image, Vhost};
-use machine::metadata::topology::deletion;
+use machine::metadata::seal::Conditions;
 use machine::value::{Table, Value};
 use model::BrokerId;
 use serde::Deserialize;
@@ -202,22 +203,38 @@ pub(super) async fn delete(
     }): Params<DeleteIf>,
 ) -> Result<StatusCode, Failure> {
     let (_, queue) = find(&api, &vhost, &name)?;
-    if if_unused || if_empty {
-        let Some(stats) = stats(&api, &queue).await else {
-            let message = format!("the host of queue '{name}' does not answer");
-            return Err(Failure::new(ErrorCode::Unavailable, message));
-        };
-        if if_unused && stats.consumers > 0 {
-            let message = format!("queue '{name}' has {} consumers", stats.consumers);
-            return Err(Failure::new(ErrorCode::InUse, message));
-        }
-        let messages = stats.messages();
-        if if_empty && messages > 0 {
-            let message = format!("queue '{name}' has {messages} messages");
-            return Err(Failure::new(ErrorCode::InUse, message));
-        }
+    let silent = || {
+        let message = format!("the host of queue '{name}' does not answer");
+        Failure::new(ErrorCode::Unavailable, message)
+    };
+    let in_use =
+        |count: String| Failure::new(ErrorCode::InUse, format!("queue '{name}' has {count}"));
+    let stats = match if_unused || if_empty {
+        true => stats(&api, &queue).await.ok_or_else(silent)?,
+        false => Stats::default(),
+    };
+    let conditions = Conditions {
+        if_unused,
+        if_empty,
+        ignores_unacked: false,
+    };
+    let (queues, metadata) = (&api.parts.queues, &api.parts.metadata);
+    let cleared = queues
+        .clear_deletion(metadata, &queue, &stats, conditions)
+        .await;
+    let cleared = cleared.map_err(|kept| match kept {
+        Kept::Unmet(Unmet::Consumers(count)) => in_use(format!("{count} consumers")),
+        Kept::Unmet(Unmet::Messages(count)) => in_use(format!("{count} messages")),
+        Kept::Refused(refusal) => refusal.into(),
+        Kept::Host(_) => silent(),
+        Kept::Metadata(unavailable) => unavailable.into(),
+    })?;
+    match api.submit(cleared.command.clone()).await {
+        // The queue's host completes a deletion that takes long.
+        Err(_)
+            if (if_unused || if_empty) && api.image().indexes().queues.get(queue.id).is_none() => {}
+        deleted => drop(deleted?),
     }
-    api.submit(deletion::command(&api.image(), &queue)).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -296,6 +313,7 @@ async fn shown(api: &Api, image: &Image, queue: &Arc<image::Queue>) -> Queue {
     };
     let mut arguments = arguments::to_json(&queue.arguments);
     arguments.remove(QUEUE_TYPE);
+    arguments.remove(machine::metadata::topology::declared::RECORD);
     let overrides = queue.overrides.as_deref().map(arguments::to_json);
     let behind = match queue.kind {
         image::QueueKind::Quorum { shard } => image.shards.get(&shard).map(|s| &s.behind),

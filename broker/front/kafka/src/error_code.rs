@@ -81,7 +81,9 @@ pub(crate) fn refusal(refusal: &Refusal) -> ErrorCode {
         Refusal::InvalidTopicName(_) => ErrorCode::InvalidTopicException,
         Refusal::InvalidConfig(_) => ErrorCode::InvalidConfig,
         Refusal::FencedLeaderEpoch => ErrorCode::FencedLeaderEpoch,
-        Refusal::StalePartitionEpoch | Refusal::ConfigsChanged => ErrorCode::InvalidUpdateVersion,
+        Refusal::StalePartitionEpoch | Refusal::ConfigsChanged | Refusal::SealLifted => {
+            ErrorCode::InvalidUpdateVersion
+        }
         Refusal::IneligibleReplica => ErrorCode::IneligibleReplica,
         Refusal::StaleBrokerEpoch => ErrorCode::StaleBrokerEpoch,
         Refusal::NoReassignmentInProgress => ErrorCode::NoReassignmentInProgress,

@@ -337,6 +337,8 @@ pub enum Command {
     Restore(super::restore::Request),
     /// Needs level 10.
     Link(super::link::Request),
+    /// Needs level 11.
+    Seal(super::seal::Request),
 }
 
 /// The topic of a stream queue, and what it is made with if it is not there.
@@ -461,4 +463,6 @@ pub enum Refusal {
         levels: Levels,
         finalized: i16,
     },
+    #[error("the deletion was interrupted, and nothing was deleted; try again")]
+    SealLifted,
 }

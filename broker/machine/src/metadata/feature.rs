@@ -27,6 +27,8 @@
 //! It converts classic queues into quorum queues, and has the requests of [`super::archive`] and [`super::restore`]. It tiers topics and streams.
 //! Level 10 also has the requests of [`super::link`]. From it on messages have an original, so MQTT, AMQP 1.0 and STOMP are served.
 //! Level 10 also has link credit, the reasons of refused publishes, and the annotations that consumers add to messages.
+//! Level 11 has the requests of [`super::seal`], and shards that close a queue for a seal.
+//! Level 11 also has the bounds of tiered producers ([`super::tier::TieredProducers`]).
 //!
 //! A new cluster is at the newest level from its first broker on, as Kafka formats them.
 
@@ -91,9 +93,10 @@ const NO_REUSE_LEVEL: i16 = 10;
 /// one, with which [`Levels::BUILD`] rises.
 fn level_of(command: &Command) -> i16 {
     match command {
-        Command::Archive(_) => super::archive::LEVEL.0,
+        Command::Archive(request) => request.level().0,
         Command::Restore(_) => super::restore::LEVEL.0,
         Command::Link(_) => super::link::LEVEL.0,
+        Command::Seal(_) => super::seal::LEVEL.0,
         Command::Recovery(_) => super::recovery::LEVEL.0,
         command if stream_bounds::names_tiering(command) => super::archive::LEVEL.0,
         Command::ConvertQueue { .. } => conversion::LEVEL.0,

@@ -20,6 +20,7 @@ use super::quota::Quotas;
 use super::rebalance::{Purpose, Rebalance};
 use super::registry::Registry;
 use super::restore::Restore;
+use super::seal::Seals;
 use super::security::Security;
 use super::shard::Shard;
 use super::submission::Answered;
@@ -107,6 +108,8 @@ pub struct Image {
     pub restore: Restore,
     #[serde(default, skip_serializing_if = "Links::is_unused")]
     pub links: Links,
+    #[serde(default, skip_serializing_if = "Seals::is_unused")]
+    pub seals: Seals,
     /// See [`Image::indexes`].
     #[serde(skip)]
     pub cached: Cached,

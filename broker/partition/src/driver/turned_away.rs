@@ -31,6 +31,14 @@ impl Hosted {
         })
     }
 
+    /// Whether the topic is being checked for its deletion. The producer retries. A producer without acknowledgements
+    /// would not, so its batch is taken.
+    pub(super) fn is_sealed_against(&self, origin: crate::Origin, acks: crate::Acks) -> bool {
+        origin.is_client()
+            && acks != crate::Acks::None
+            && !self.shared.settings.load().seals.is_empty()
+    }
+
     /// Refuses a batch for want of room, as [`Hosted::admit`] would for another reason: what its producer
     /// has sent behind it is refused likewise, and all of it comes again.
     pub(super) fn turn_away(

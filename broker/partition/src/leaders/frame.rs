@@ -28,6 +28,8 @@ pub(super) enum Question {
     Delete(Offset),
     /// As `Time`, but a tiered record is found only as exactly as its block. Needs feature level 10.
     Near(i64),
+    /// The offsets of the log, once the leader obeys this seal. Needs feature level 11.
+    Sealed(Uuid),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -79,6 +81,7 @@ const PLACE: u8 = 6;
 const WRITTEN: u8 = 7;
 const DELETE: u8 = 8;
 const NEAR: u8 = 9;
+const SEALED: u8 = 20;
 
 const AGAIN: u8 = 0;
 const APPENDED: u8 = 1;
@@ -124,6 +127,10 @@ impl Question {
                 out.put_u8(NEAR);
                 out.put_i64(*timestamp);
             }
+            Self::Sealed(seal) => {
+                out.put_u8(SEALED);
+                out.put_u128(seal.as_u128());
+            }
             Self::Time(timestamp) => {
                 out.put_u8(TIME);
                 out.put_i64(*timestamp);
@@ -146,6 +153,7 @@ impl Question {
             TRIM => Self::Trim(Offset(input.try_get_i64()?)),
             DELETE => Self::Delete(Offset(input.try_get_i64()?)),
             NEAR => Self::Near(input.try_get_i64()?),
+            SEALED => Self::Sealed(Uuid::from_u128(input.try_get_u128()?)),
             TIME => Self::Time(input.try_get_i64()?),
             _ => return Err(Malformed),
         };

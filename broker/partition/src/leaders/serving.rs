@@ -101,6 +101,10 @@ impl Server {
             Question::Trim(before) => {
                 Answer::Found(replica.delete_records(before).await.unwrap_or_default())
             }
+            Question::Sealed(seal) => match replica.sealed_offsets(seal).await {
+                Some(std::ops::Range { start, end }) => Answer::Ends(Ends { start, end }),
+                None => Answer::Again,
+            },
             Question::Delete(before) => delete(&replica, before).await,
             Question::Time(timestamp) => {
                 time(&replica, timestamp, Precision::Record, readers).await

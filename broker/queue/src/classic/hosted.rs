@@ -6,6 +6,7 @@
 mod absence;
 pub(super) mod arriving;
 mod capturing;
+mod closing;
 mod effects;
 pub(super) mod leaving;
 mod letters;
@@ -32,6 +33,7 @@ use super::Context;
 use super::outage::Outage;
 use crate::browse::page;
 use crate::budget::Share;
+use crate::closure::{self, Closure};
 use crate::host::{self, Answer, Window};
 use crate::metrics::Labels;
 use crate::outbox::Outbox;
@@ -75,6 +77,8 @@ pub(super) struct Hosted {
     leaving: Option<Box<Leaving>>,
     /// Consumers that their broker has not resumed yet, with the number of the suspicion.
     suspects: BTreeMap<ConsumerKey, u64>,
+    /// See [`closing`].
+    closures: Vec<Closure>,
     /// The next check for disk space to give back.
     reclaim_at_ms: i64,
     /// What the driver has set a timer for.
@@ -130,6 +134,7 @@ impl Hosted {
             memory: Share::of(context.links.budget()),
             leaving: None,
             suspects: BTreeMap::new(),
+            closures: Vec::new(),
             reclaim_at_ms: NEVER,
             timer: NEVER,
         }
@@ -147,6 +152,9 @@ impl Hosted {
         let Some(op) = self.unless_frozen(session, op, outbox) else {
             return;
         };
+        if self.is_closed_to(&op, context) {
+            return closure::refuse(self.queue.id, session, &op, outbox);
+        }
         match op {
             Op::Publish {
                 first,
@@ -175,6 +183,7 @@ impl Hosted {
             | Op::Get { call, .. }
             | Op::Purge { call }
             | Op::Browse { call, .. }
+            | Op::Close { call, .. }
             | Op::Stats { call }
             | Op::Declared { call }
                 if !self.restored =>
@@ -187,6 +196,10 @@ impl Hosted {
                 no_ack,
             } => {
                 let reply = self.get(session, consumer, no_ack, now_ms);
+                outbox.call(session, call, reply);
+            }
+            Op::Close { call, closure } => {
+                let reply = self.close_for(closure, now_ms, context);
                 outbox.call(session, call, reply);
             }
             Op::Browse { call, skip, count } => {

@@ -3,6 +3,7 @@
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use machine::queue::{Ask, Credit, Grant};
 
+use crate::closure::Closure;
 use crate::codec::{
     Malformed, byte, bytes, count, message, positions, put_bytes, put_positions, put_uint, uint,
     uint32,
@@ -121,6 +122,11 @@ fn put_request(out: &mut BytesMut, Request { queue, op }: &Request) {
         Op::Stats { call } => {
             out.put_u8(10);
             put_uint(out, *call);
+        }
+        Op::Close { call, closure } => {
+            out.put_u8(15);
+            put_uint(out, *call);
+            closure.put(out);
         }
         Op::Declared { call } => {
             out.put_u8(11);
@@ -280,6 +286,10 @@ fn op(kind: u8, input: &mut Bytes) -> Result<Op, Malformed> {
         13 => Op::Grant {
             consumer: uint32(input)?,
             grant: grant(input)?,
+        },
+        15 => Op::Close {
+            call: uint(input)?,
+            closure: Closure::parse(input)?,
         },
         14 => Op::Modify {
             consumer: uint32(input)?,

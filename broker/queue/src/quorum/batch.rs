@@ -8,13 +8,13 @@ use machine::queue::{Effect, Enqueued, Got};
 use super::command::{self, Batches, Origin};
 use super::{HELD_LETTERS_LEVEL, LEVEL_4, Last, Shard, letters};
 use crate::browse::page;
-use crate::codec;
 use crate::host::{self, Answer, UNLIMITED_PREFETCH, Window};
 use crate::outbox::Outbox;
 use crate::pack::Packed;
 use crate::protocol::{
     Delivered, LINKS_LEVEL, Op, QueueId, Refusal, Reply, Response, Resume, SessionKey, response,
 };
+use crate::{closure, codec};
 
 impl Shard {
     /// Answers with what each session hears; a batch that comes again, with what was answered then.
@@ -83,6 +83,9 @@ impl Shard {
             self.open_arrived(id, now_ms);
             return self.request(session, id, op, now_ms, answers);
         }
+        if self.state.closures.refuses(id, &op) {
+            return closure::refuse(id, session, &op, answers);
+        }
         let mut effects = Vec::new();
         match op {
             Op::Publish {
@@ -107,6 +110,11 @@ impl Shard {
                     && !hosted.machine.config().was_classic =>
             {
                 answers.call(session, call, Reply::SingleActiveConsumer);
+            }
+            Op::Close { call, closure } => {
+                let mut stats = host::stats(&hosted.machine, now_ms);
+                stats.held_letters = hosted.held_letters();
+                answers.call(session, call, self.close(id, closure, stats));
             }
             Op::Browse { call, skip, count } => {
                 let chosen = page::choose(&hosted.machine, skip, count);

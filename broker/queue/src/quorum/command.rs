@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use machine::value::Table;
 use model::BrokerId;
+use uuid::Uuid;
 
 use super::arriving::Arrive;
 use super::parking::{self, Resolve};
@@ -111,6 +112,10 @@ pub(crate) enum Command {
     Hold {
         is_held: bool,
     },
+    /// The seal was lifted, so its queue is no longer closed. Of level 11.
+    Reopen {
+        seal: Uuid,
+    },
 }
 
 const BATCH: u8 = 1;
@@ -131,6 +136,7 @@ const LEDGER: u8 = 15;
 const ARRIVE: u8 = 16;
 const HOLD: u8 = 17;
 const SKIP: u8 = 18;
+const REOPEN: u8 = 19;
 
 impl Command {
     pub(crate) fn encode(&self) -> Bytes {
@@ -163,6 +169,10 @@ impl Command {
                 arrive.put(&mut out);
             }
             Self::Hold { is_held } => out.put_slice(&[HOLD, u8::from(*is_held)]),
+            Self::Reopen { seal } => {
+                out.put_u8(REOPEN);
+                out.put_u128(seal.as_u128());
+            }
             Self::Tick => out.put_u8(TICK),
             Self::Gone { broker } => {
                 out.put_u8(GONE);
@@ -239,6 +249,9 @@ impl Command {
             TICK => Self::Tick,
             HOLD => Self::Hold {
                 is_held: codec::byte(&mut input)? != 0,
+            },
+            REOPEN => Self::Reopen {
+                seal: Uuid::from_u128(input.try_get_u128().map_err(|_| Malformed)?),
             },
             LEDGER => Self::Ledger(Call::parse(&mut input)?),
             ARRIVE => Self::Arrive(Arrive::parse(&mut input)?),

@@ -20,6 +20,7 @@ use tokio::time::Instant;
 
 use super::LEVEL_4;
 use super::arriving::{Arrive, Stage, Step};
+use super::closures::Closures;
 use super::command::Command;
 use super::resends::Resends;
 use super::source::Fed;
@@ -61,6 +62,7 @@ struct Known {
     leading: bool,
     level: i16,
     is_held: bool,
+    closures: Closures,
     next_deadline_ms: Option<i64>,
     /// With what they go by.
     declared: BTreeMap<QueueId, Arc<Queue>>,
@@ -104,6 +106,14 @@ impl Outlook {
         self.known.lock().is_held = is_held;
     }
 
+    pub(super) fn set_closures(&self, closures: &Closures) {
+        let mut known = self.known.lock();
+        if known.closures != *closures {
+            known.closures = closures.clone();
+            self.changed.notify_one();
+        }
+    }
+
     /// The shard has a queue, or goes by other arguments of it.
     pub(super) fn declared(&self, queue: &Arc<Queue>) {
         let mut known = self.known.lock();
@@ -144,6 +154,7 @@ impl Outlook {
             leading: known.leading,
             level: known.level,
             is_held: known.is_held,
+            closures: known.closures.clone(),
             deadline_ms: known.next_deadline_ms,
             settled: std::mem::take(&mut known.settled),
         }
@@ -182,6 +193,7 @@ struct Due {
     leading: bool,
     level: i16,
     is_held: bool,
+    closures: Closures,
     deadline_ms: Option<i64>,
     settled: Vec<u64>,
 }
@@ -198,6 +210,7 @@ impl Keeper {
         let mut silent: BTreeMap<BrokerId, Instant> = BTreeMap::new();
         // The image whose queues the shard has.
         let mut compared: Option<Arc<Image>> = None;
+        let mut completing = BTreeSet::new();
         loop {
             let due = self.outlook.due();
             let mut carried_out = true;
@@ -223,7 +236,10 @@ impl Keeper {
                     self.links.await_others().await;
                 }
                 carried_out &= propose_all(&self.group, &commands).await;
-                compared = carried_out.then_some(image);
+                compared = carried_out.then(|| image.clone());
+                carried_out &= self
+                    .follow_seals(&due.closures, &image, &mut completing)
+                    .await;
                 let buries = !due.settled.is_empty();
                 carried_out &= self.bury(due.settled, due.level).await;
                 let is_due = due.deadline_ms.is_some_and(|at| at <= self.group.now_ms());

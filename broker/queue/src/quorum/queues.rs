@@ -108,7 +108,10 @@ impl Shard {
             return;
         };
         self.forget_source(id);
-        self.state.removed.insert(id);
+        // A late publish to a queue that was deleted as empty is refused.
+        if !self.forget_closures(id) {
+            self.state.removed.insert(id);
+        }
         if self.state.removed.len() > REMOVED_MAX {
             self.state.removed.pop_first();
         }

@@ -2,6 +2,7 @@
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use model::{BrokerId, ShardId};
+use uuid::Uuid;
 
 use super::pusher::Push;
 use crate::codec::{self, Malformed};
@@ -28,6 +29,8 @@ pub(super) enum Frame {
     Salvage(QueueId),
     /// From the home of a classic queue that moves, see [`crate::moving::wire`].
     Move(Bytes),
+    /// Asks for the receiver's consumers of a stream that has this seal. Needs level 11.
+    Consumers(QueueId, Uuid),
 }
 
 /// What became of a command.
@@ -51,6 +54,7 @@ const DIGEST: u8 = 6;
 const BEGINNING: u8 = 7;
 const SALVAGE: u8 = 8;
 const MOVE: u8 = 9;
+const CONSUMERS: u8 = 10;
 
 impl Frame {
     /// Encodes [`Self::Classic`] without taking the batches.
@@ -102,6 +106,11 @@ impl Frame {
                 out.put_u8(MOVE);
                 out.put_slice(call);
             }
+            Self::Consumers(queue, seal) => {
+                out.put_u8(CONSUMERS);
+                codec::put_uint(&mut out, *queue);
+                out.put_u128(seal.as_u128());
+            }
             Self::Resync => out.put_u8(RESYNC),
             Self::Shortage(shortage) => {
                 out.put_u8(SHORTAGE);
@@ -145,6 +154,11 @@ impl Frame {
             }
             SALVAGE => Self::Salvage(codec::uint(&mut input)?),
             MOVE => Self::Move(input),
+            CONSUMERS => {
+                let queue = codec::uint(&mut input)?;
+                let seal = input.try_get_u128().map_err(|_| Malformed)?;
+                Self::Consumers(queue, Uuid::from_u128(seal))
+            }
             RESYNC => Self::Resync,
             SHORTAGE => Self::Shortage(Shortage::of_bits(codec::byte(&mut input)?)),
             _ => return Err(Malformed),

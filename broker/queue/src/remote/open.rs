@@ -14,6 +14,7 @@ use std::sync::Arc;
 
 use machine::metadata::image::{Image, Queue, QueueKind};
 use machine::metadata::indexes::Indexes;
+use machine::metadata::seal::Emptied;
 use machine::metadata::topology::deletion::STRANDED_LEVEL;
 use model::BrokerId;
 use tokio::time::Instant;
@@ -266,8 +267,11 @@ impl Home {
         })
     }
 
+    /// Whether a publish to the queue is confirmed and gone.
     fn has_lost(&self, queue: QueueId) -> bool {
-        self.image.has_declared(queue) && self.queue(queue).is_none()
+        self.image.has_declared(queue)
+            && self.queue(queue).is_none()
+            && !self.image.seals.was_deleted_as_empty(Emptied::Queue(queue))
     }
 
     /// Whether none of the queues of `publish` outlives this home.

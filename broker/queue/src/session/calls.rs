@@ -11,6 +11,7 @@ use machine::queue::Credit;
 use tokio::sync::oneshot;
 
 use super::{ChannelId, Consumer, Delivery, GETTER, Session, Shared, delivery};
+use crate::closure::Closure;
 use crate::links::{Batch, Links};
 use crate::protocol::{Delivered, Op, Reply, Request, Resume, Stats};
 use crate::{ConsumeError, ConsumeRequest, Error};
@@ -265,6 +266,11 @@ impl Caller {
             return self.stats(queue).await;
         }
         self.told(queue, |call| Op::Declared { call }).await
+    }
+
+    /// See [`Op::Close`].
+    pub(crate) async fn close(&self, queue: &Arc<Queue>, closure: Closure) -> Result<Stats, Error> {
+        self.told(queue, |call| Op::Close { call, closure }).await
     }
 
     /// Whether the home that `queue` names answers. The question passes the gate of a hand-over.

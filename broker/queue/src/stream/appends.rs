@@ -11,6 +11,7 @@ use std::sync::Arc;
 use broker_partition::leaders::{Gone, Leaders, Refused};
 use bytes::Bytes;
 use machine::metadata::image::Image;
+use machine::metadata::seal::Emptied;
 use machine::metadata::topology::retention;
 use model::batch::Builder;
 use model::{Offset, TopicId, TopicPartition};
@@ -102,6 +103,9 @@ impl Appends {
             let mut parts = vec![parcels];
             while let Some(mut part) = parts.pop() {
                 match self.append(place, &part, &mut producer).await {
+                    Err(Refused::Gone(Gone)) if self.was_deleted_as_empty(place.topic) => {
+                        self.answer(&part, Outbox::refuse);
+                    }
                     Ok(()) | Err(Refused::Gone(Gone)) => self.answer(&part, Outbox::confirm),
                     Err(_) if part.len() > 1 => {
                         // Some of them may do.
@@ -176,6 +180,13 @@ impl Appends {
                 Err(refused) => return Err(refused),
             }
         }
+    }
+
+    fn was_deleted_as_empty(&self, topic: TopicId) -> bool {
+        self.links
+            .image()
+            .seals
+            .was_deleted_as_empty(Emptied::Topic(topic))
     }
 
     fn answer(&self, parcels: &[Parcel], say: fn(&mut Outbox, SessionKey, u64)) {

@@ -3,6 +3,7 @@
 use broker_auth::audit::PendingChange;
 use machine::metadata::command::Command;
 use machine::metadata::image::Destination;
+use machine::metadata::seal::{Request, Target};
 
 use super::Client;
 
@@ -28,6 +29,10 @@ pub(super) fn described(command: &Command) -> Option<(&'static str, String)> {
         Command::DeleteQueue { name, .. }
         | Command::DeleteQueueById { name, .. }
         | Command::DeleteStrandedQueue { name, .. } => ("queue.delete", name.clone()),
+        Command::Seal(Request::Delete {
+            target: Target::Queue { name, .. },
+            ..
+        }) => ("queue.delete", name.to_string()),
         Command::Bind {
             source,
             destination,

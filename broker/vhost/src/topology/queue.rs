@@ -6,10 +6,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use broker_queue::Caller;
+use broker_queue::conditional::{Kept, Unmet};
 use machine::access::Action;
 use machine::access::acl::Operation;
 use machine::metadata::command::{Command, Refusal};
 use machine::metadata::image::{Queue, QueueKind};
+use machine::metadata::seal::Conditions;
 use machine::metadata::topology::deletion;
 use machine::value::Value;
 use tokio::time::timeout;
@@ -56,19 +58,27 @@ pub async fn delete(
         let stats = timeout(COUNTS_TIMEOUT, hosts.stats(&queue)).await;
         stats.ok().and_then(Result::ok).unwrap_or_default()
     };
-    if if_unused && stats.consumers > 0 {
-        return Err(Error::QueueInUse {
-            name: name.to_owned(),
-            vhost: client.vhost.clone(),
-        });
+    let conditions = Conditions {
+        if_unused,
+        if_empty,
+        ignores_unacked: true,
+    };
+    let front = &client.front;
+    let clearing = front
+        .queues
+        .clear_deletion(&front.metadata, &queue, &stats, conditions);
+    let (name, vhost) = (name.to_owned(), client.vhost.clone());
+    let deleted = match Box::pin(clearing).await {
+        Ok(cleared) => client.submit(cleared.command.clone()).await.map(drop),
+        Err(Kept::Unmet(Unmet::Consumers(_))) => Err(Error::QueueInUse { name, vhost }),
+        Err(Kept::Unmet(Unmet::Messages(_))) => Err(Error::QueueNotEmpty { name, vhost }),
+        Err(Kept::Refused(refusal)) => Err(refusal.into()),
+        Err(Kept::Host(error)) => Err(Outage::of(&queue, "deleting", &error).into()),
+        Err(Kept::Metadata(unavailable)) => Err(unavailable.into()),
+    };
+    if !matches!(deleted, Err(Error::Refused(Refusal::NotFound(_)))) {
+        deleted?;
     }
-    if if_empty && stats.messages() > stats.unacked {
-        return Err(Error::QueueNotEmpty {
-            name: name.to_owned(),
-            vhost: client.vhost.clone(),
-        });
-    }
-    delete_now(client, &queue).await?;
     Ok(stats.ready)
 }
 

@@ -1,16 +1,18 @@
 //! Deleting a topic only if it is empty or unused. What cannot be confirmed counts as not so.
 //!
-//! The check and the deletion are two steps. A record that is written between them is deleted with the topic.
+//! The first check changes nothing, so a topic with records is not disturbed. The second one is exact, because the topic
+//! has a [seal](machine::metadata::seal). Below the level of seals, a record that is written after the check is deleted.
 
 use api::admin::{ErrorCode, Group};
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
+use broker_metadata::seal::{CHECK_TIMEOUT, Placed};
 use machine::metadata::command::{Command, Refusal};
-use machine::metadata::image::{Image, QueueKind, Topic};
-use machine::metadata::topology::SOURCE_TOPIC;
-use machine::value::Value;
+use machine::metadata::image::{Image, Topic};
+use machine::metadata::seal::{self, Target};
 use model::TopicPartition;
 use serde::Deserialize;
+use tokio::time::timeout;
 
 use crate::Api;
 use crate::error::{Failure, Params};
@@ -33,29 +35,60 @@ pub(crate) async fn delete(
     let image = api.image();
     let topic = super::deletable(&image, &name)?;
     if conditions.if_unused {
-        check_queues(&image, topic)?;
+        seal::check_unread(&image, topic)?;
         check_groups(&api, &image, topic).await?;
     }
     if conditions.if_empty {
         check_empty(&api, topic).await?;
     }
-    api.submit(Command::DeleteTopic { id: topic.id }).await?;
+    if image.level < seal::LEVEL {
+        api.submit(Command::DeleteTopic { id: topic.id }).await?;
+        return Ok(StatusCode::NO_CONTENT);
+    }
+    let conditions = seal::Conditions {
+        if_unused: conditions.if_unused,
+        if_empty: conditions.if_empty,
+        ignores_unacked: false,
+    };
+    let placed = Placed::place(&api.parts.metadata, Target::Topic(topic.id), conditions).await??;
+    if conditions.if_empty
+        && let Err(failure) = check_sealed(&api, topic, &placed).await
+    {
+        placed.lift().await;
+        return Err(failure);
+    }
+    api.submit(placed.deletion()).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
-fn check_queues(image: &Image, topic: &Topic) -> Result<(), Failure> {
-    let mut queues = image
-        .vhosts
-        .values()
-        .flat_map(|vhost| vhost.queues.values());
-    let reader = queues.find(|queue| {
-        matches!(queue.kind, QueueKind::Stream { topic: id, .. } if id == topic.id)
-            || matches!(queue.arguments.get(SOURCE_TOPIC), Some(Value::String(source)) if *source == *topic.name)
-    });
-    match reader {
-        Some(queue) => Err(in_use(format!(
-            "queue {} in vhost {} reads topic {}",
-            queue.name, queue.vhost, topic.name
+async fn check_sealed(api: &Api, topic: &Topic, placed: &Placed) -> Result<(), Failure> {
+    let mut images = api.parts.metadata.watch();
+    let lifted = async {
+        drop(
+            images
+                .wait_for(|image| !image.seals.standing.contains_key(&placed.id()))
+                .await,
+        );
+    };
+    let finding = api
+        .parts
+        .queues
+        .partition_with_records(topic.id, placed.id());
+    let found = tokio::select! {
+        found = timeout(CHECK_TIMEOUT, finding) => found,
+        () = lifted => return Err(Refusal::SealLifted.into()),
+    };
+    let found = found.map_err(|_| {
+        let message = format!(
+            "a leader of topic {} does not answer, so the topic may have records",
+            topic.name
+        );
+        Failure::new(ErrorCode::Unavailable, message)
+    })?;
+    match found? {
+        Some(partition) => Err(in_use(format!(
+            "partition {}-{partition} has records",
+            topic.name
         ))),
         None => Ok(()),
     }

@@ -41,7 +41,11 @@ pub fn is_stranded(image: &Image, queue: &Queue) -> bool {
     !queue.durable && image.brokers.get(&home).is_none_or(|home| home.fenced)
 }
 
-pub(super) fn by_name(image: &mut Image, vhost: &str, name: &str) -> Result<Reply, Refusal> {
+pub(in crate::metadata) fn by_name(
+    image: &mut Image,
+    vhost: &str,
+    name: &str,
+) -> Result<Reply, Refusal> {
     let mut topics = Vec::from_iter(stream::owned_topic(image, vhost, name));
     if let Some(queue) = image
         .vhosts
@@ -88,7 +92,7 @@ pub(super) fn stranded(
     })
 }
 
-pub(super) fn find<'a>(
+pub(in crate::metadata) fn find<'a>(
     image: &'a Image,
     vhost: &str,
     name: &str,

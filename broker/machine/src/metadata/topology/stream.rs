@@ -99,7 +99,7 @@ pub(super) fn owned_topic(image: &Image, vhost: &str, queue: &str) -> Option<Top
     owned(queue).or_else(|| retention::topic_of(image, queue))
 }
 
-pub(super) fn owned(queue: &Queue) -> Option<TopicId> {
+pub(in crate::metadata) fn owned(queue: &Queue) -> Option<TopicId> {
     match queue.kind {
         QueueKind::Stream { topic, owned: true } => Some(topic),
         _ => None,

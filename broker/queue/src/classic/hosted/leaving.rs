@@ -173,6 +173,7 @@ impl Hosted {
             Op::Publish { .. }
             | Op::Consume(..)
             | Op::Get { .. }
+            | Op::Close { .. }
             | Op::Purge { .. }
             | Op::Declared { .. } => refuse(self.queue.id, session, op, outbox),
         }
