@@ -80,6 +80,7 @@ impl DeadLetters {
             shown,
             topic: None,
             reserved: None,
+            positions: Vec::new(),
             left: Vec::new(),
             transfer: Transfer::default(),
         };

@@ -17,14 +17,16 @@ use api::admin::{
 use broker_queue::Message;
 use broker_queue::browse::BrowseError;
 use broker_queue::browse::page::{MESSAGES_MAX, SKIP_MAX};
-use broker_queue::replay::{Allowance, ReplayError, Report, Selection, Supervisor};
+use broker_queue::replay::{ReplayError, Report, Reservation, Selection, Supervisor};
+use futures::future::BoxFuture;
 use machine::metadata::feature::Level;
 use machine::metadata::image::Queue;
 use parking_lot::Mutex;
+use tokio::sync::Notify;
 use tokio::time::sleep;
 
 use self::chosen::Chosen;
-use self::reservation::Reservation;
+use self::reservation::Stored;
 use crate::search::PageBudget;
 use crate::state::{Change, Job, Session};
 use crate::view::{self, Detail};
@@ -42,11 +44,13 @@ struct Running<'a> {
     filter: LetterFilter,
     chosen: Mutex<Chosen>,
     drops: bool,
-    chosen_max: u64,
-    reservation: Option<Reservation>,
+    reservation: Mutex<Reservation>,
+    /// The replay waits for `stored`.
+    must_store: Notify,
+    stored: Notify,
     is_cancelled: AtomicBool,
-    /// Examined, done and refused.
-    counts: Mutex<[u64; 3]>,
+    /// Examined and refused.
+    counts: Mutex<[u64; 2]>,
 }
 
 impl Supervisor for Running<'_> {
@@ -77,29 +81,26 @@ impl Supervisor for Running<'_> {
             .is_none()
     }
 
-    fn allowance(&self) -> Option<&Allowance> {
-        self.reservation.as_ref().map(|own| &own.allowance)
+    fn reservation(&self) -> &Mutex<Reservation> {
+        &self.reservation
     }
 
-    fn goes_on(&self, report: &Report, chosen: u64) -> bool {
-        *self.counts.lock() = [report.examined, report.replayed, report.refused];
-        chosen < self.chosen_max
-            && !self.chosen.lock().is_complete()
-            && !self.is_cancelled.load(Ordering::Relaxed)
-            && self.check_refusals(report).is_ok()
+    fn store(&self) -> BoxFuture<'_, ()> {
+        self.must_store.notify_one();
+        Box::pin(self.stored.notified())
+    }
+
+    fn goes_on(&self, report: &Report) -> bool {
+        *self.counts.lock() = [report.examined, report.refused];
+        !self.is_cancelled() && self.check_refusals(report).is_ok()
+    }
+
+    fn is_cancelled(&self) -> bool {
+        self.is_cancelled.load(Ordering::Relaxed)
     }
 }
 
 impl Running<'_> {
-    /// Waits until the job needs a further reservation.
-    async fn used_up(&self) -> &Reservation {
-        let Some(reservation) = &self.reservation else {
-            return std::future::pending().await;
-        };
-        reservation.allowance.used_up().await;
-        reservation
-    }
-
     fn check_end(&self, report: &Report) -> Result<(), Error> {
         self.check_refusals(report)?;
         match report.blocked {
@@ -293,12 +294,9 @@ impl DeadLetters {
         let moves_to = self.check_action(&job.store, &spec.action, &spec.filter)?;
         let is_whole_move = moves_to.is_some() && spec.filter == LetterFilter::default();
         // Neither an id nor the time of a death tells the chosen messages from equal or later ones.
-        if is_resumed && (!spec.filter.ids.is_empty() || (moves_to.is_some() && !is_whole_move)) {
-            return Err(Error::Invalid(
-                "the job was interrupted; list the messages that are left, and start it again"
-                    .to_owned(),
-            ));
-        }
+        // Such a job only finishes its step.
+        let is_interrupted =
+            is_resumed && (!spec.filter.ids.is_empty() || (moves_to.is_some() && !is_whole_move));
         let mut filter = spec.filter;
         // The stored progress may be behind, so the count alone would reach letters that came after the job.
         if is_resumed && !is_whole_move {
@@ -309,14 +307,9 @@ impl DeadLetters {
             );
         }
         let named = (!filter.ids.is_empty()).then_some(filter.ids.len() as u64);
-        let reservation = Reservation::of(job);
-        let chosen_max = spec
-            .limit
-            .into_iter()
-            .chain(named)
-            .min()
-            .unwrap_or(u64::MAX)
-            .saturating_sub(reservation.as_ref().map_or(done, |own| own.spent));
+        let limit = spec.limit.into_iter().chain(named).fold(total, u64::min);
+        let stored = Stored::of(job);
+        let reservation = stored.reservation(job, if is_interrupted { 0 } else { limit });
         let running = Running {
             service: self,
             moves_to,
@@ -324,18 +317,14 @@ impl DeadLetters {
             chosen: Mutex::new(Chosen::of(&filter)),
             filter,
             drops: spec.action == LetterAction::Drop,
-            chosen_max,
-            reservation,
+            reservation: Mutex::new(reservation),
+            must_store: Notify::new(),
+            stored: Notify::new(),
             is_cancelled: AtomicBool::new(false),
             counts: Mutex::default(),
         };
         let selection = Selection {
-            // A move reads ahead. Without a filter it chooses all that it reads.
-            limit: total.saturating_sub(done).min(if is_whole_move {
-                chosen_max
-            } else {
-                u64::MAX
-            }),
+            limit: total.saturating_sub(done),
             rate: spec.rate,
             ..Selection::default()
         };
@@ -345,31 +334,37 @@ impl DeadLetters {
             Some(&running)
         ));
         loop {
-            let (ended, grant) = tokio::select! {
+            let (ended, is_awaited) = tokio::select! {
                 biased;
-                ended = &mut replaying => (Some(ended), None),
-                own = running.used_up() => (None, Some((&own.allowance, own.extend(job)))),
-                () = sleep(PROGRESS_EVERY) => (None, None),
+                ended = &mut replaying => (Some(ended), false),
+                () = running.must_store.notified() => (None, true),
+                () = sleep(PROGRESS_EVERY) => (None, false),
             };
-            let [examined, now_done, refused] = match &ended {
-                Some(Ok(report)) => [report.examined, report.replayed, report.refused],
+            let [examined, refused] = match &ended {
+                Some(Ok(report)) => [report.examined, report.refused],
                 _ => *running.counts.lock(),
             };
+            stored.update(job, &running.reservation.lock(), self.image().level);
             let shown = &mut job.shown;
-            (shown.examined, shown.done, shown.refused) =
-                (done + examined, done + now_done, refused);
+            (shown.examined, shown.refused) = (shown.done.max(done + examined), refused);
             shown.message = (refused > 0)
                 .then(|| "the queue of a letter does not exist, or has refused it".to_owned())
-                .or_else(|| running.reservation.as_ref()?.note());
+                .or_else(|| stored.note(&running.reservation.lock()));
             session
                 .change(vec![Change::Job(job.clone().into())])
                 .await?;
             if let Some(ended) = ended {
-                return running
-                    .check_end(&ended.map_err(|error| replay_failed(&error, &job.store))?);
+                running.check_end(&ended.map_err(|error| replay_failed(&error, &job.store))?)?;
+                if is_interrupted && job.shown.done < limit {
+                    return Err(Error::Invalid(
+                        "the job was interrupted; list the messages that are left, and start it again"
+                            .to_owned(),
+                    ));
+                }
+                return Ok(());
             }
-            if let Some((allowance, more)) = grant {
-                allowance.grant(more);
+            if is_awaited {
+                running.stored.notify_one();
             }
             let id = id.clone();
             let is_cancelled = session

@@ -40,9 +40,12 @@ pub(crate) struct Job {
     /// The partitions that are left, the next one last, each with the offsets to examine.
     pub(crate) left: Vec<(i32, Range<i64>)>,
     pub(crate) transfer: Transfer,
-    /// Of a queue's drop with a limit: it has dropped at most this many letters. An older broker ignores the field.
+    /// Of a queue: the job has taken at most this many letters. An older broker ignores the field.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) reserved: Option<u64>,
+    /// Of a queue: the letters that the job may have taken beyond its count. Of level 11.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) positions: Vec<u64>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

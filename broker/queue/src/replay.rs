@@ -7,25 +7,26 @@
 //!
 //! A replay holds deliveries, which a conversion of their queue would take back. So the conversion waits for its end.
 
-mod allowance;
 mod blocked;
 mod pace;
+mod reservation;
+mod step;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
-use std::time::Duration;
 
 use broker_contract::Stamper;
+use futures::future::BoxFuture;
 use machine::metadata::image::Queue;
 use machine::value::Value;
-use tokio::time::{Instant, sleep_until};
+use parking_lot::Mutex;
 
-pub use self::allowance::Allowance;
 use self::blocked::Keys;
-use self::pace::Pace;
+pub use self::reservation::Reservation;
+use self::step::{Letter, Sending};
 use super::message::Message;
 use super::session::{ChannelId, Delivery, Event, Events, Receipt, Session};
-use super::{Error, Outcome, Queues, Reason};
+use super::{Error, Queues, Reason};
 
 /// Letters under way at a time.
 const UNDER_WAY_MAX: usize = 256;
@@ -33,8 +34,6 @@ const UNDER_WAY_MAX: usize = 256;
 const AHEAD_MAX: usize = 32;
 /// Bytes of one such round, estimated from the last message.
 const AHEAD_BYTES_MAX: usize = 1 << 20;
-/// At this pause between two letters or a longer one, the replay waits for each confirm.
-const SLOW: Duration = Duration::from_millis(20);
 /// Examples of a report.
 const SHOWN_MAX: usize = 20;
 
@@ -98,10 +97,14 @@ pub trait Supervisor: Send + Sync {
     /// The chosen messages go to this queue as they are, whether they are dead letters or not.
     fn moves_to(&self) -> Option<&Arc<Queue>>;
     fn chooses(&self, letter: &Message) -> bool;
-    /// The replay takes no more letters than this grants.
-    fn allowance(&self) -> Option<&Allowance>;
-    /// Asked before each letter, with the number of letters chosen so far.
-    fn goes_on(&self, report: &Report, chosen: u64) -> bool;
+    /// The replay takes no more letters than this allows.
+    fn reservation(&self) -> &Mutex<Reservation>;
+    /// Returns when the reservation is stored.
+    fn store(&self) -> BoxFuture<'_, ()>;
+    /// Asked before each letter is examined.
+    fn goes_on(&self, report: &Report) -> bool;
+    /// The letters that are chosen and not sent stay too.
+    fn is_cancelled(&self) -> bool;
 }
 
 struct Replaying {
@@ -115,8 +118,12 @@ struct Replaying {
     ahead: VecDeque<Delivery>,
     /// What stays.
     kept: Vec<Receipt>,
-    /// Drops that count once the queue has answered a later request.
-    unanswered_drops: u64,
+    /// Chosen, and not sent yet.
+    step: VecDeque<Letter>,
+    step_bytes: usize,
+    /// The acknowledged positions of this step. They count once the queue has answered a later request.
+    taken: Vec<u64>,
+    next_seq: u64,
     report: Report,
 }
 
@@ -151,12 +158,16 @@ impl Queues {
     ) -> Result<Report, ReplayError> {
         let mut replaying = Replaying::new(self);
         replaying.session.mark_as_replaying(queue);
+        if let Some(supervisor) = supervisor {
+            replaying.await_return(queue, supervisor).await?;
+        }
         let there = replaying.session.stats(queue).await?.ready;
         let limit = selection.limit.min(there);
         let ended = replaying.run(queue, selection, limit, supervisor).await;
         let mut kept = std::mem::take(&mut replaying.kept);
         let open = std::mem::take(&mut replaying.open).into_values();
         kept.extend(open.map(|letter| letter.receipt));
+        kept.extend(replaying.step.drain(..).map(|letter| letter.receipt));
         kept.extend(replaying.ahead.drain(..).map(|delivery| delivery.receipt));
         // In their order, and without a word about them.
         kept.sort_unstable_by_key(|receipt| receipt.position);
@@ -164,11 +175,7 @@ impl Queues {
         replaying.session.flush();
         ended?;
         // A conversion that holds the last settlements back must still find this session.
-        let answer = replaying.session.stats(queue).await;
-        if replaying.unanswered_drops > 0 {
-            answer?;
-        }
-        replaying.report.replayed += replaying.unanswered_drops;
+        drop(replaying.session.stats(queue).await);
         Ok(replaying.report)
     }
 
@@ -201,7 +208,10 @@ impl Replaying {
             open: BTreeMap::new(),
             ahead: VecDeque::new(),
             kept: Vec::new(),
-            unanswered_drops: 0,
+            step: VecDeque::new(),
+            step_bytes: 0,
+            taken: Vec::new(),
+            next_seq: 1,
             report: Report::default(),
         }
     }
@@ -218,88 +228,88 @@ impl Replaying {
             return self.survey(queue, selection, limit, None, None).await;
         }
         self.queues.check_replay(queue)?;
-        let mut pace = Pace::of(selection.rate, Instant::now());
-        let is_slow = pace.as_ref().is_some_and(|pace| pace.pause >= SLOW);
         let mut keys = Keys::of(&self.queues.links, queue);
-        let (mut chosen, mut round) = (0, 1);
-        // A destination with a limit may refuse one message and accept the next.
-        let may_overtake = supervisor
-            .and_then(Supervisor::moves_to)
-            .is_some_and(|to| self.is_bounded(to));
-        while self.report.examined < limit
-            && supervisor.is_none_or(|it| it.goes_on(&self.report, chosen))
-        {
-            let wanted = (limit - self.report.examined).min(round);
-            let Some(delivery) = self.next(queue, wanted).await? else {
+        let moves_to = supervisor.and_then(Supervisor::moves_to);
+        let mut sending = Sending::new(selection, moves_to.is_some_and(|to| self.is_bounded(to)));
+        let reservation = supervisor.map(Supervisor::reservation);
+        let mut round = 1;
+        let is_at_end = loop {
+            let left = limit.saturating_sub(self.report.examined);
+            let wanted = reservation.map_or(left, |own| own.lock().wanted().min(left));
+            if wanted == 0 || supervisor.is_some_and(|it| !it.goes_on(&self.report)) {
+                break left == 0;
+            }
+            let Some(delivery) = self.next(queue, wanted.min(round)).await? else {
+                // A chosen letter holds back the next one of its key.
+                if !self.step.is_empty() {
+                    self.take_step(queue, &mut sending, supervisor).await?;
+                    continue;
+                }
                 if keys.is_some() {
                     let keys = keys.as_mut().filter(|_| selection.dry_run);
                     self.survey(queue, selection, limit, supervisor, keys)
                         .await?;
                 }
-                break;
+                break true;
             };
-            let letter = &delivery.message.unpack();
-            let moves_to = supervisor.and_then(Supervisor::moves_to);
-            if moves_to.is_some() && !is_slow {
-                round = (AHEAD_BYTES_MAX / letter.size().max(1)).clamp(1, AHEAD_MAX) as u64;
+            let (receipt, message) = (delivery.receipt, delivery.message.unpack());
+            if moves_to.is_some() && !sending.is_slow {
+                round = (AHEAD_BYTES_MAX / message.size().max(1)).clamp(1, AHEAD_MAX) as u64;
             }
-            let (is_chosen, origin) = self.examine(letter, selection, supervisor);
+            let (is_chosen, origin) =
+                self.choose(receipt.position, &message, selection, supervisor);
+            let letter = Letter {
+                receipt,
+                message,
+                origin,
+            };
             if !is_chosen {
                 if let Some(keys) = keys.as_mut().filter(|_| selection.dry_run) {
-                    keys.block(letter);
+                    keys.block(&letter.message);
                 }
-                self.kept.push(delivery.receipt);
-                continue;
-            }
-            chosen += 1;
-            if let Some(pace) = pace.as_mut().filter(|_| !selection.dry_run)
-                && let Some(due) = pace.next(Instant::now())
-            {
-                sleep_until(due).await;
-            }
-            if let Some(allowance) = supervisor.and_then(Supervisor::allowance) {
-                allowance.reach(chosen).await;
-            }
-            if supervisor.is_some_and(Supervisor::drops) {
-                self.unanswered_drops += 1;
-                self.session.settle(vec![delivery.receipt], Outcome::Ack);
-                self.session.flush();
-                continue;
-            }
-            // As it is now: a replay may take hours.
-            let image = self.queues.links.image();
-            let vhost = image.vhosts.get(&queue.vhost);
-            match moves_to.or_else(|| vhost?.queues.get(&origin.as_ref()?.queue)) {
-                None => {
-                    self.report.refused += 1;
-                    self.kept.push(delivery.receipt);
+                self.kept.push(letter.receipt);
+            } else if selection.dry_run {
+                match self.target(queue, &letter, moves_to) {
+                    Some(_) => self.report.replayed += 1,
+                    None => self.report.refused += 1,
                 }
-                Some(_) if selection.dry_run => {
-                    self.report.replayed += 1;
-                    self.kept.push(delivery.receipt);
-                }
-                Some(target) => {
-                    let message = match &origin {
-                        Some(origin) => as_it_was(letter, origin),
-                        // Its delay is over.
-                        None => Message {
-                            delay_ms: None,
-                            stamp: None,
-                            ..letter.clone()
-                        },
-                    };
-                    self.send(target, message, delivery.receipt);
-                    // A slow replay must not leave confirmed letters unacknowledged for long.
-                    self.hear(if may_overtake || is_slow {
-                        0
-                    } else {
-                        UNDER_WAY_MAX
-                    })
-                    .await?;
-                }
+                self.kept.push(letter.receipt);
+            } else if self.add_to_step(letter, &sending) {
+                self.take_step(queue, &mut sending, supervisor).await?;
             }
+        };
+        self.take_step(queue, &mut sending, supervisor).await?;
+        if let Some(reservation) = reservation {
+            reservation.lock().end_run(is_at_end);
         }
-        Ok(self.hear(0).await?)
+        Ok(())
+    }
+
+    /// As [`Self::examine`], within the reservation.
+    fn choose(
+        &mut self,
+        position: u64,
+        letter: &Message,
+        selection: &Selection,
+        supervisor: Option<&dyn Supervisor>,
+    ) -> (bool, Option<Shown>) {
+        let Some(job) = supervisor else {
+            return self.examine(letter, selection, None);
+        };
+        let mut reservation = job.reservation().lock();
+        let is_reserved = reservation.reclaim(position);
+        if is_reserved || reservation.room() == 0 {
+            self.report.examined += u64::from(is_reserved);
+            return (
+                is_reserved,
+                origin(letter).filter(|_| job.moves_to().is_none()),
+            );
+        }
+        let (is_chosen, origin) = self.examine(letter, selection, supervisor);
+        if is_chosen {
+            reservation.choose(position);
+        }
+        (is_chosen, origin)
     }
 
     /// Counts the letter. Returns whether it is chosen, and where a replay sends it.
@@ -329,11 +339,6 @@ impl Replaying {
         if self.ahead.is_empty() {
             self.take(queue, count).await?;
         }
-        // A letter under way holds back the next one of its key.
-        if self.ahead.is_empty() && !self.open.is_empty() {
-            self.hear(0).await?;
-            self.take(queue, count).await?;
-        }
         Ok(self.ahead.pop_front())
     }
 
@@ -361,12 +366,12 @@ impl Replaying {
             let got = get.await?;
             self.ahead.extend(got.map(|(delivery, _)| delivery));
         }
-        self.report.replayed += std::mem::take(&mut self.unanswered_drops);
         Ok(())
     }
 
     fn send(&mut self, target: &Arc<Queue>, message: Message, receipt: Receipt) {
-        let seq = self.report.examined;
+        let seq = self.next_seq;
+        self.next_seq += 1;
         let to = std::slice::from_ref(target);
         self.session.publish(self.channel, Some(seq), to, message);
         self.session.flush();
@@ -400,8 +405,7 @@ impl Replaying {
             for (target, receipts) in arrived.into_values() {
                 match self.session.stats(&target).await {
                     Ok(_) => {
-                        self.report.replayed += receipts.len() as u64;
-                        self.session.settle(receipts, Outcome::Ack);
+                        self.acknowledge(receipts);
                         continue;
                     }
                     Err(Error::NotFound(_)) => self.report.refused += receipts.len() as u64,

@@ -1,53 +1,51 @@
-//! Keeps a drop within its limit across failures. The stored count of a job lags behind its drops, so the job stores a
-//! reservation before it drops. A resumed job treats all that was reserved as dropped.
+//! The stored form of a job's [`Reservation`].
+//!
+//! Below [`POSITIONS_LEVEL`] a job stores only how many letters it has reserved. A resumed job then takes none of them,
+//! so it may stay one step below its limit.
 
-use api::admin::LetterAction;
-use broker_queue::replay::Allowance;
+use broker_queue::replay::Reservation;
+use machine::metadata::feature::Level;
 
 use crate::state::Job;
 
-/// Letters of one reservation. A failure can leave so many of the limit unused.
-const STEP_MAX: u64 = 32;
-/// A job with a rate reserves the letters of this many seconds.
-const STEP_SECONDS: f64 = 0.25;
+const POSITIONS_LEVEL: Level = Level(11);
 
-pub(super) struct Reservation {
-    pub(super) allowance: Allowance,
-    /// Of the limit, by earlier runs of the job.
-    pub(super) spent: u64,
-    /// What earlier runs may have dropped beyond their count.
+pub(super) struct Stored {
+    /// Letters that earlier runs have reserved without their positions.
     uncounted: u64,
-    step: u64,
-    limit: u64,
 }
 
-impl Reservation {
-    /// `None` unless the job is a drop with a limit.
-    pub(super) fn of(job: &Job) -> Option<Self> {
-        let (spec, done) = (&job.shown.spec, job.shown.done);
-        let spent = job.reserved.unwrap_or_default().max(done);
-        let of_rate = |rate: f64| ((rate * STEP_SECONDS) as u64).clamp(1, STEP_MAX);
-        Some(Self {
-            limit: spec.limit.filter(|_| spec.action == LetterAction::Drop)?,
-            allowance: Allowance::default(),
-            spent,
-            uncounted: spent - done,
-            step: spec.rate.map_or(STEP_MAX, of_rate),
-        })
+impl Stored {
+    pub(super) fn of(job: &Job) -> Self {
+        let known = job.shown.done + job.positions.len() as u64;
+        Self {
+            uncounted: job.reserved.unwrap_or_default().saturating_sub(known),
+        }
     }
 
-    /// Returns the letters to grant once `job` is stored.
-    pub(super) fn extend(&self, job: &mut Job) -> u64 {
-        let before = job.reserved.unwrap_or_default().max(self.spent);
-        let more = self.step.min(self.limit.saturating_sub(before));
-        job.reserved = Some(before + more);
-        more
+    pub(super) fn reservation(&self, job: &Job, limit: u64) -> Reservation {
+        let limit = limit.saturating_sub(self.uncounted);
+        Reservation::new(limit, job.shown.done, &job.positions)
     }
 
-    pub(super) fn note(&self) -> Option<String> {
-        let count = self.uncounted;
-        (count > 0).then(|| {
-            format!("the job was interrupted, and may have dropped up to {count} more letters than it counts")
-        })
+    pub(super) fn update(&self, job: &mut Job, reservation: &Reservation, level: Level) {
+        let positions = reservation.positions();
+        job.shown.done = reservation.done();
+        job.reserved = Some(reservation.done() + positions.len() as u64 + self.uncounted);
+        if level >= POSITIONS_LEVEL {
+            job.positions = positions;
+        }
+    }
+
+    pub(super) fn note(&self, reservation: &Reservation) -> Option<String> {
+        match (self.uncounted, reservation.unsure()) {
+            (0, 0) => None,
+            (0, count) => Some(format!(
+                "the job was interrupted, and counts up to {count} messages that a consumer may have taken instead"
+            )),
+            (count, _) => Some(format!(
+                "the job was interrupted, and may have taken up to {count} more messages than it counts"
+            )),
+        }
     }
 }

@@ -28,6 +28,7 @@ fn job(id: &str, action: LetterAction) -> Box<Job> {
         shown,
         topic: None,
         reserved: None,
+        positions: Vec::new(),
         left: vec![(0, 3..9)],
         transfer: Transfer::default(),
     })

@@ -69,10 +69,11 @@ impl Replaying {
                 _ => break,
             };
             for shown in page {
-                let chosen = self.report.replayed + self.report.refused + self.report.blocked;
-                if self.report.examined >= limit
-                    || supervisor.is_some_and(|it| !it.goes_on(&self.report, chosen))
-                {
+                let ends = |it: &dyn Supervisor| {
+                    self.report.blocked >= it.reservation().lock().room()
+                        || !it.goes_on(&self.report)
+                };
+                if self.report.examined >= limit || supervisor.is_some_and(ends) {
                     return Ok(());
                 }
                 skip += 1;

@@ -5,6 +5,7 @@ use machine::metadata::command::Command;
 use machine::value::Value;
 
 use super::*;
+use crate::Outcome;
 use crate::testing::{Broker, message, text};
 
 async fn ready(broker: &Broker, queue: &Arc<Queue>) -> u64 {
