@@ -42,6 +42,34 @@ groups:
           description: |
             Cluster {{ $labels.namespace }}/{{ $labels.cluster }} took no point for a while, and has resumed within the last hour.
             A restore to a time in the gap gets the point before it.
+      # Each broker counts for itself, and its series appears with its first removal, so series are judged one by one:
+      # one has increased, or differs from its last earlier value, or was missing from a successful scrape.
+      - alert: MillraceBackupOvertaken
+        expr: |
+          sum by (namespace, cluster, topic) (
+            increase(millrace_topic_records_removed_before_backup_total[15m]) > 0
+            or
+            (
+              last_over_time(millrace_topic_records_removed_before_backup_total[15m]) > 0
+              unless
+              last_over_time(millrace_topic_records_removed_before_backup_total[15m])
+                == last_over_time(millrace_topic_records_removed_before_backup_total[6h] offset 15m)
+            )
+            or
+            (
+              (millrace_topic_records_removed_before_backup_total > 0 unless millrace_topic_records_removed_before_backup_total offset 15m)
+              and on (namespace, pod, instance)
+              up offset 15m == 1
+            )
+          )
+        labels: { severity: warning }
+        annotations:
+          runbook: docs/runbooks/backup-overtaken.md
+          dashboard: /d/millrace-topic?var-namespace={{ $labels.namespace }}&var-cluster={{ $labels.cluster }}&var-topic={{ $labels.topic }}
+          summary: Records of {{ $labels.topic }} were removed before their backup
+          description: |
+            A disk of cluster {{ $labels.namespace }}/{{ $labels.cluster }} was nearly full, so retention or compaction of topic
+            {{ $labels.topic }} did not wait for the backup. `millrace backup status` says why the backup is behind.
       - alert: MillraceBackupCollided
         expr: |
           max by (namespace, cluster) (last_over_time(millrace_backup_collided[5m])) > 0

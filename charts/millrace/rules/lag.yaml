@@ -41,12 +41,14 @@ groups:
             Group {{ $labels.group }} of cluster {{ $labels.namespace }}/{{ $labels.cluster }} has more records of its topics uncommitted than
             its slo.maxLagRecords allows. See whether its members run and keep up: millrace lag {{ $labels.group }}.
       # The gauge holds while the group stays behind the start of the log. The counter covers a group that resets its offset
-      # and commits between two scrapes.
+      # and commits between two scrapes. The last counter is for groups whose start the brokers move past the deleted records.
       - alert: MillraceGroupOvertaken
         expr: |
           last_over_time((max by (namespace, cluster, group, topic) (millrace_group_overtaken_records))[2m:15s]) > 0
             or
           max by (namespace, cluster, group, topic) (increase(millrace_group_lost_records_total[15m])) > 0
+            or
+          sum by (namespace, cluster, group, topic) (increase(millrace_share_lost_records_total[15m])) > 0
         labels: { severity: warning }
         annotations:
           runbook: docs/runbooks/group-overtaken.md

@@ -69,6 +69,29 @@ groups:
           description: |
             Messages have waited in queue {{ $labels.queue }} in virtual host {{ $labels.vhost }} of cluster
             {{ $labels.namespace }}/{{ $labels.cluster }} for ten minutes without a consumer. Start its consumers.
+      # The count is replicated and the shard's leader reports it, so leaders are compared with each other. increase() covers a count
+      # that began again, and the last test a queue that skipped records before its first scrape.
+      - alert: MillraceQueueOvertaken
+        expr: |
+          max by (namespace, cluster, vhost, queue) (last_over_time(millrace_queue_source_skipped_records_total[15m]))
+            - max by (namespace, cluster, vhost, queue) (last_over_time(millrace_queue_source_skipped_records_total[6h] offset 15m))
+            > 0
+          or
+          max by (namespace, cluster, vhost, queue) (increase(millrace_queue_source_skipped_records_total[15m])) > 0
+          or
+          (
+            max by (namespace, cluster, vhost, queue) (last_over_time(millrace_queue_source_skipped_records_total[15m])) > 0
+            unless
+            max by (namespace, cluster, vhost, queue) (last_over_time(millrace_queue_source_skipped_records_total[6h] offset 15m))
+          )
+        labels: { severity: warning }
+        annotations:
+          runbook: docs/runbooks/queue-overtaken.md
+          dashboard: /d/millrace-queue?var-namespace={{ $labels.namespace }}&var-cluster={{ $labels.cluster }}&var-vhost={{ $labels.vhost | urlquery }}&var-queue={{ $labels.queue | urlquery }}
+          summary: Queue {{ $labels.queue }} has skipped records of its topic
+          description: |
+            Queue {{ $labels.queue }} in virtual host {{ $labels.vhost }} of cluster {{ $labels.namespace }}/{{ $labels.cluster }} never got
+            some records of its topic. They were deleted first, or were too large. `millrace queue show {{ $labels.queue }}` counts them.
       - alert: MillraceMessagesUnroutable
         expr: sum by (namespace, cluster) (increase(millrace_amqp_messages_unroutable_total[10m])) > 0
         labels: { severity: warning }

@@ -105,6 +105,7 @@ descriptions:
   millrace_share_dead_letter_failures_total: Failed attempts to write dead letters of share groups.
   millrace_share_dead_letters_total: Dead letters that share groups wrote.
   millrace_share_locked_records: Records that the members of a share group hold.
+  millrace_share_lost_records_total: Records that left the log before a share group with a failure policy or an ordered group finished them, and that have no dead letter.
   millrace_share_partitions: Share partitions in this broker's memory.
   millrace_share_records_total: Records of share groups, by the event in their delivery.
   millrace_share_sessions: Open share sessions.
@@ -113,7 +114,7 @@ descriptions:
   millrace_logins_evicted_total: Pending logins and console sessions that were ended to make room for new ones.
   millrace_partitions_producers_evicted_total: Idempotent producers that partitions led here forgot early, to make room for new ones.
   millrace_share_state_writes_total: Writes to `__share_group_state`.
-  millrace_share_retention_waiting_partitions: Partitions whose retention waits for the dead letters of a group.
+  millrace_share_retention_waiting_partitions: Partitions whose retention or compaction waits for the dead letters of a group.
   millrace_share_waiting_dead_letters: Records of a share group whose dead letter is not written yet.
   millrace_transaction_ids_evicted_total: Transactional ids that expired early, because their partition's share of `millrace.transaction.bytes` was full.
   millrace_transaction_memory_bytes: Memory of the transactional ids that this broker coordinates.
@@ -151,6 +152,7 @@ descriptions:
   millrace_queue_published_messages_total: Messages that entered the queue since this broker hosts or leads it.
   millrace_queue_ready: Messages ready for delivery.
   millrace_queue_source_lag: Offsets of the `x-source-topic` that the queue has not read yet. Absent while a partition has no leader.
+  millrace_queue_source_skipped_records_total: Offsets of the `x-source-topic` that the queue never got, because they were deleted first or were too large. The leader of its shard reports the total.
   millrace_queue_time_seconds: Time from a message's arrival in a queue to its acknowledgement. `queue_type` is `classic` or `quorum`.
   millrace_queue_unacked: Messages delivered and not yet acknowledged.
   millrace_queues_degraded: Quorum queues that have a majority but miss a member. Only the controller reports it.

@@ -116,3 +116,20 @@ MillraceTieringStalled:
   pod replaced:
     millrace_tiering_stalled_seconds{$main}: 0 0 700x2 | 700x3
     firing: [2, 10]
+
+MillraceBackupOvertaken:
+  labels: $main,topic="orders"
+  fires:
+    millrace_topic_records_removed_before_backup_total{$main,topic="orders"}: _x20 6x5
+    firing: [20, 25]
+  quiet:
+    millrace_topic_records_removed_before_backup_total{$main,topic="orders"}: 0x20
+  recovers:
+    millrace_topic_records_removed_before_backup_total{$main,topic="orders"}: _x20 6x20
+    firing: [20, 34]
+  leader moves:
+    millrace_topic_records_removed_before_backup_total{$main,topic="orders"}: 0x19 | 2x20
+    firing: [21, 35]
+  pod replaced:
+    millrace_topic_records_removed_before_backup_total{$main,topic="orders"}: 3x4 | 3x25
+    firing: [0, 21]

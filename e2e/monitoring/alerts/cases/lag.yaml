@@ -55,6 +55,9 @@ MillraceGroupOvertaken:
     millrace_group_overtaken_records{$billing}: 0 0 6 0x17
     millrace_group_lost_records_total{$billing}: 0 0 6x18
     firing: [2, 16]
+  records without a dead letter:
+    millrace_share_lost_records_total{$billing}: 0 0 6x18
+    firing: [2, 16]
   leader moves:
     millrace_group_overtaken_records{$billing}: 6x4 | 6x4
     firing: [0, 10]

@@ -144,3 +144,21 @@ MillraceMessagesUnroutable:
     firing: [1, 20]
   pod replaced:
     millrace_amqp_messages_unroutable_total{$main}: 7x5 | 0x12
+
+MillraceQueueOvertaken:
+  labels: $jobs
+  fires:
+    millrace_queue_source_skipped_records_total{$jobs}: 0x19 6x5
+    firing: [20, 25]
+  quiet:
+    millrace_queue_source_skipped_records_total{$jobs}: 0x20
+  recovers:
+    millrace_queue_source_skipped_records_total{$jobs}: 0x19 6x20
+    firing: [20, 34]
+  # An old count fires when Prometheus first sees it, and not again under the new leader.
+  leader moves:
+    millrace_queue_source_skipped_records_total{$jobs}: 7x19 | 7x20
+    firing: [0, 14]
+  pod replaced:
+    millrace_queue_source_skipped_records_total{$jobs}: 0x19 | 2x20
+    firing: [22, 36]
