@@ -1,4 +1,4 @@
-"""Checks that need no cluster: links, anchors, the README's size, the indexes, and pages that the sources name."""
+"""Checks that need no cluster: links, anchors, code paths, the README's size, the indexes, and pages that the sources name."""
 
 import re
 import subprocess
@@ -8,12 +8,13 @@ from functools import cache
 from pathlib import Path
 from urllib.parse import unquote
 
+import code_paths
 from contents import INDEX, RUNBOOKS, entries, index_of
 from pages import ROOT, Page, indented_code, manual, name_of, read
 
 README_BYTES_LIMIT = 8000
 # Pages outside the manual whose links are checked, if they exist.
-OTHER_PAGES = ["ARCHITECTURE.md", "e2e/README.md", "e2e/faults/README.md", "e2e/scenarios/README.md", "e2e/suites/README.md"]
+OTHER_PAGES = ["ARCHITECTURE.md", ".github/SECURITY.md", "e2e/README.md", "e2e/faults/README.md", "e2e/scenarios/README.md", "e2e/suites/README.md"]
 LINK = re.compile(r"\]\(<?([^)\s>]+)[^)]*\)|^\[[^\]]+\]:\s+(\S+)")
 # Not `other/docs/page.md`, which is a path in another project.
 NAMED_PAGE = r"(?<![\w/.-])docs/[\w/-]+\.md(#[\w-]+)?"
@@ -25,6 +26,7 @@ def problems() -> Iterator[str]:
         for number, target in links_of(page):
             if problem := check_target(path.parent, target, path):
                 yield f"{page.name}:{number}: {problem}"
+        yield from code_paths.problems(page)
     for path in manual():
         for number in indented_code(read(path)):
             yield f"{name_of(path)}:{number}: indented code is not tested; use a fence"

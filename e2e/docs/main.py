@@ -12,13 +12,22 @@ from pathlib import Path
 
 import examples
 import links
-from pages import Failure, manual, name_of, read
+from pages import ROOT, Failure, manual, name_of, read
 
 # The examples mostly wait for timers and disks.
 PAGES_AT_A_TIME = 3
 
 
+def print_words() -> None:
+    """Counts as `wc -w` does. The internals, the runbooks and the reference are no user pages."""
+    words = {name_of(path): len(path.read_text(encoding="utf-8").split()) for path in sorted((ROOT / "docs").glob("*.md"))}
+    for name, count in words.items():
+        print(f"{count:6} {name}")
+    print(f"{sum(words.values()):6} words in {len(words)} user pages")
+
+
 def check_links() -> bool:
+    print_words()
     problems = list(links.problems())
     print("\n".join(problems) or "links: ok", flush=True)
     return not problems
