@@ -108,9 +108,14 @@ async fn export_vhost(
     Ok(Json(merge(about, Value::Object(contents))))
 }
 
-/// A classic queue says so where it would be read back as one of the default type.
+/// A classic queue says so where it would be read back as one of the default type. The arguments of a converted queue
+/// do not tell its type, so further fields do.
 fn typed(api: &Api, vhost: &Vhost, of: &Queue) -> Value {
     let mut definition = queue::definition(of);
+    if of.was_classic() {
+        let types = json!({ "type": "quorum", queue::FORMER_TYPE: "classic" });
+        return merge(definition, types);
+    }
     if matches!(of.kind, QueueKind::Classic { .. })
         && api.front.config.queue_type_in(vhost).is_some()
         && let Some(Value::Object(arguments)) = definition.get_mut("arguments")

@@ -34,6 +34,9 @@ use super::{Api, Failure, Visitor, consumer};
 
 pub(super) use view::definition;
 
+/// The field of a definition that marks a converted queue.
+pub(super) const FORMER_TYPE: &str = "former_type";
+
 /// Time for a queue's host to say what is in it.
 const STATS_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -176,7 +179,10 @@ pub(super) async fn declare(
 ) -> Result<Declared, Failure> {
     let durable = definition.flag("durable")?;
     let auto_delete = definition.flag("auto_delete")?;
-    let arguments = definition.table("arguments")?;
+    let mut arguments = definition.table("arguments")?;
+    if definition.get(FORMER_TYPE).and_then(Value::as_str) == Some("classic") {
+        arguments = machine::metadata::topology::declared::stored(&arguments);
+    }
     let declared = direct.declare_queue(short(name)?, durable, auto_delete, &arguments);
     let is_new = declared.await?;
     Ok(Declared { is_new })

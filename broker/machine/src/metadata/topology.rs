@@ -10,6 +10,7 @@ use super::queues;
 use crate::value::Table;
 
 pub mod conversion;
+pub mod declared;
 pub mod deletion;
 pub mod equivalence;
 mod history;
@@ -308,6 +309,10 @@ fn declare_queue(image: &mut Image, mut queue: Queue, quorum: bool) -> Result<Re
         Some(kind) => kind,
         None => locator::locate(image, &queue, quorum)?,
     };
+    let is_recorded = queue.arguments.contains_key(declared::RECORD);
+    if image.level >= declared::LEVEL && queue.was_classic() && !is_recorded {
+        queue.arguments = declared::stored(&queue.arguments).into();
+    }
     image.next_queue_id += 1;
     if let Some(vhost) = image.vhosts.get_mut(&queue.vhost) {
         queues::insert(&mut Arc::make_mut(vhost).queues, queue);

@@ -56,6 +56,9 @@ struct Declared {
     _vhost: String,
     #[serde(default, rename = "type")]
     kind: String,
+    /// `classic` for a queue that Millrace has converted. Its arguments are those of the classic queue.
+    #[serde(default)]
+    former_type: String,
     #[serde(default, deserialize_with = "fields::flag")]
     durable: bool,
     #[serde(default, deserialize_with = "fields::flag")]
@@ -199,7 +202,10 @@ impl Item<'_> {
         let envelope = self.envelope.clone();
         match list {
             "queues" | "exchanges" => {
-                let of: Declared = fields::read(&origin, "", self.value, &mut all.remarks)?;
+                let mut of: Declared = fields::read(&origin, "", self.value, &mut all.remarks)?;
+                if of.former_type == "classic" {
+                    routing::stand_for_classic(&mut of.arguments);
+                }
                 let declaration = Declaration {
                     at: scoped(of.name),
                     kind: of.kind,

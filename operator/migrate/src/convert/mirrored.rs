@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use api::admin::{CLASSIC_HINTS, Destination, ExchangeKind, FORMER_TYPE, QueueKind, QueueSpec};
+use api::admin::{Destination, ExchangeKind, QueueKind, QueueSpec};
 use fancy_regex::Regex;
 use serde_json::Value;
 
@@ -58,10 +58,7 @@ pub(super) fn convert(all: &mut Collected<'_>) {
             continue;
         }
         spec.kind = QueueKind::Quorum;
-        spec.arguments
-            .retain(|name, _| !CLASSIC_HINTS.contains(&name.as_str()));
-        spec.arguments
-            .insert(FORMER_TYPE.to_owned(), "classic".into());
+        super::routing::stand_for_classic(&mut spec.arguments);
         let text = format!("policy '{name}' mirrors it, so it becomes a quorum queue");
         all.remarks.push(origin.note("", text));
     }

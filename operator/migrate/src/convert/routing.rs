@@ -63,6 +63,12 @@ pub(super) fn exchange_type_name(kind: ExchangeKind) -> &'static str {
     found.map_or("", |t| t.1)
 }
 
+/// Turns the arguments of a classic queue into those of the quorum queue that stands for it.
+pub(super) fn stand_for_classic(arguments: &mut Arguments) {
+    arguments.retain(|name, _| !admin::CLASSIC_HINTS.contains(&name.as_str()));
+    arguments.insert(admin::FORMER_TYPE.to_owned(), "classic".into());
+}
+
 pub(super) fn add_queue(
     all: &mut Collected<'_>,
     origin: Origin,

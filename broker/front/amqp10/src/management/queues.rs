@@ -116,7 +116,7 @@ fn removed(messages: u64) -> Response {
 
 /// `queue` is `None` for a requester of direct replies.
 fn described(client: &Client, status: u16, declared: &Declared, queue: Option<&Queue>) -> Response {
-    let arguments = queue.map(|queue| values::to_wire(&queue.arguments));
+    let arguments = queue.map(|queue| values::to_wire(&queue.declared_arguments()));
     // An exclusive queue is stored as transient. RabbitMQ's clients declare it as durable, and expect that back.
     let is_durable =
         queue.is_some_and(|queue| queue.durable || queue.exclusive == Some(client.owner.id()));

@@ -67,7 +67,7 @@ pub(crate) fn definition(queue: &Queue) -> Value {
         "vhost": queue.vhost,
         "durable": queue.durable,
         "auto_delete": queue.auto_delete,
-        "arguments": json::object(&queue.own_arguments()),
+        "arguments": json::object(&queue.shown_arguments()),
     })
 }
 

@@ -10,17 +10,17 @@ use super::super::command::{Command, Refusal, Reply};
 use super::super::feature::Level;
 use super::super::image::{Destination, ExchangeKind, Image, Queue, QueueKind, Vhost};
 use super::deletion::find;
-use super::{equivalence, locator};
+use super::{declared, equivalence, locator};
 use crate::policy::Matcher;
-use crate::queue::config::{FORMER_TYPE, was_classic};
+use crate::queue::config::was_classic;
 use crate::queue::{Config, Kind};
 use crate::routing::checks;
-use crate::value::{Table, Value};
 
 pub const LEVEL: Level = Level(10);
 
 /// Arguments that only a classic queue takes, and that change nothing for its clients.
-const OBSOLETE: [&str; 3] = ["x-queue-master-locator", "x-queue-mode", "x-queue-version"];
+pub(super) const OBSOLETE: [&str; 3] =
+    ["x-queue-master-locator", "x-queue-mode", "x-queue-version"];
 
 impl Queue {
     /// Whether this is a quorum queue that stands for a classic one.
@@ -41,18 +41,22 @@ pub fn command(queue: &Queue, is_wanted: bool) -> Command {
 
 /// `queue` after the switch.
 pub fn converted(queue: &Queue, shard: ShardId) -> Queue {
-    let mut arguments = Table::clone(&queue.arguments);
-    arguments.retain(|name, _| !OBSOLETE.contains(&name.as_str()));
-    for (name, value) in [("x-queue-type", "quorum"), (FORMER_TYPE, "classic")] {
-        arguments.insert(name.to_owned(), Value::String(value.to_owned()));
-    }
     Queue {
         kind: QueueKind::Quorum { shard },
-        arguments: Arc::new(arguments),
+        arguments: Arc::new(declared::converted(&queue.arguments)),
         converting_to: None,
         move_attempt: 0,
         ..queue.clone()
     }
+}
+
+/// As [`converted`], with the record of the declared arguments if `level` has it.
+pub(super) fn switched(queue: &Queue, shard: ShardId, level: Level) -> Queue {
+    let mut switched = converted(queue, shard);
+    if level >= declared::LEVEL {
+        switched.arguments = Arc::new(declared::stored(&queue.arguments));
+    }
+    switched
 }
 
 /// A conversion takes the place of a move that is under way.

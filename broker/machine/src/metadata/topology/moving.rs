@@ -90,7 +90,7 @@ pub(super) fn end(
     }
     let queue = match (brokers(image, queue), queue.converting_to) {
         (Some(_), Some(shard)) if is_copied && conversion::check(image, queue).is_ok() => {
-            conversion::converted(queue, shard)
+            conversion::switched(queue, shard, image.level)
         }
         (Some((_, to)), None) if is_copied => Queue {
             kind: QueueKind::Classic { home: to },

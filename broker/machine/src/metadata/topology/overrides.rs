@@ -6,15 +6,28 @@ use std::sync::Arc;
 use super::super::command::{Refusal, Reply};
 use super::super::image::{Image, Queue};
 use super::deletion::find;
-use super::stream_bounds;
+use super::{declared, stream_bounds};
 use crate::value::{Table, Value};
 
 impl Queue {
     /// The declared arguments with the overrides applied. Policies combine with these.
     pub fn own_arguments(&self) -> Cow<'_, Table> {
+        let mut own = self.overridden(Cow::Borrowed(&self.arguments));
+        if own.contains_key(declared::RECORD) {
+            own.to_mut().remove(declared::RECORD);
+        }
+        own
+    }
+
+    /// [`Self::declared_arguments`] with the overrides applied. Tools read these back.
+    pub fn shown_arguments(&self) -> Cow<'_, Table> {
+        self.overridden(self.declared_arguments())
+    }
+
+    fn overridden<'a>(&self, arguments: Cow<'a, Table>) -> Cow<'a, Table> {
         match &self.overrides {
-            None => Cow::Borrowed(&self.arguments),
-            Some(overrides) => Cow::Owned(applied(&self.arguments, overrides)),
+            None => arguments,
+            Some(overrides) => Cow::Owned(applied(&arguments, overrides)),
         }
     }
 
