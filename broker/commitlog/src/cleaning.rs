@@ -214,6 +214,7 @@ impl Step<'_> {
             clean_to: next,
             generation: task.generation,
             removed_aborts: Vec::new(),
+            purged: None,
         };
         Ok(Some((Change::Replace(compacted), next)))
     }

@@ -8,6 +8,7 @@
 //! DIR/compaction/   segments being written            removed by the next start
 //! DIR/compacted/    all of them, whole and synced     put in place by the next start
 //! DIR/compacted-to  below it each key is there once   0 when missing
+//! DIR/purged        see [`Purged`]                    moves in with the new segments
 //! ```
 //!
 //! [`Log::begin_compaction`]: crate::Log::begin_compaction
@@ -17,6 +18,7 @@ pub(crate) mod install;
 mod markers;
 mod newest;
 pub(crate) mod output;
+mod purged;
 mod rewrite;
 #[cfg(test)]
 mod tests;
@@ -42,11 +44,12 @@ use model::{
 };
 
 use crate::{
-    Descriptors, Error,
+    Descriptors, Error, System,
     descriptors::Closable,
     segment::{Segment, scan},
 };
 use newest::Newest;
+pub use purged::{PurgeLimit, Purged};
 
 /// When a log is compacted, and what may go.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -87,8 +90,6 @@ pub struct Means<'a> {
     pub producers: HashMap<i64, Offset>,
     /// The aborted transactions that overlap a range of offsets. Their records go.
     pub aborted: &'a dyn Fn(Range<Offset>) -> io::Result<Vec<Aborted>>,
-    /// False while a replica may still have to copy a marker. Without the marker, its transaction would stay open there.
-    pub removes_markers: bool,
     /// Set by whoever wants it to end early.
     pub stop: &'a AtomicBool,
     /// Gets the size of each batch that is read. It may wait, to slow the compaction down.
@@ -117,7 +118,9 @@ pub struct Compaction {
     pub(crate) generation: u64,
     /// Part of the log that is new, 0 to 1.
     pub(crate) dirty_ratio: f64,
-    pub(crate) removes_tombstones: bool,
+    pub(crate) purge_limit: PurgeLimit,
+    /// Of the log that is read.
+    pub(crate) purged: Purged,
 }
 
 /// Segments written anew, not yet in their place.
@@ -129,6 +132,8 @@ pub struct Compacted {
     /// Of the log that was read.
     pub(crate) generation: u64,
     pub(crate) removed_aborts: Vec<Offset>,
+    /// Of the old and of the new segments. `None` for the cleaning of a queue's log, which has no tombstones.
+    pub(crate) purged: Option<(Purged, Purged)>,
 }
 
 impl Compacted {
@@ -153,9 +158,13 @@ impl Compaction {
         self.dirty_ratio
     }
 
-    /// Lets every tombstone stay that no newer record has replaced, however old it is.
-    pub fn keep_tombstones(&mut self) {
-        self.removes_tombstones = false;
+    pub fn policy(&self) -> Policy {
+        self.policy
+    }
+
+    /// Keeps the tombstones and markers outside `limit`, however old they are. A newer record still replaces a tombstone.
+    pub fn limit_purge(&mut self, limit: PurgeLimit) {
+        self.purge_limit = limit;
     }
 
     /// Reads the new part, then writes everything anew that may have lost a record to it. `None` when
@@ -183,9 +192,11 @@ impl Compaction {
         install::begin(&self.dir)?;
         let mut groups = Vec::new();
         let mut markers = markers::Markers::default();
+        let mut purged = self.purged;
         for old in self.groups(newest.upto()) {
             let mut rewrite = rewrite::Rewrite {
                 markers: &mut markers,
+                purged: &mut purged,
                 task: self,
                 newest: &newest,
                 means,
@@ -195,12 +206,15 @@ impl Compaction {
                 None => return Ok(None),
             }
         }
+        let unfinished = install::unfinished(&self.dir);
+        (purged.store(&System, &unfinished)).map_err(Error::io("write into", unfinished))?;
         install::complete(&self.dir, &groups)?;
         Ok(Some(Compacted {
             groups,
             clean_to: newest.upto(),
             generation: self.generation,
             removed_aborts: markers.removed_aborts,
+            purged: Some((self.purged, purged)),
         }))
     }
 

@@ -25,8 +25,8 @@ use std::{
 use model::Offset;
 
 use crate::{
-    Config, Error, Reader, Recovered, SyncTask, checkpoint, descriptors::Closable, reader::Shared,
-    recovery, segment::Segment, segment_list::SegmentList, sync::Asked,
+    Config, Error, Purged, Reader, Recovered, SyncTask, checkpoint, descriptors::Closable,
+    reader::Shared, recovery, segment::Segment, segment_list::SegmentList, sync::Asked,
 };
 
 /// A renamed file, when to remove it, and its segment if that is known.
@@ -56,8 +56,6 @@ pub struct Log {
     active_first_ms: Option<i64>,
     /// Renamed files and when to remove them; the time is set by the next look at the clock.
     retired: Vec<Retired>,
-    /// Below it each key is there once, where the log is compacted.
-    compacted_to: Offset,
     /// Segments that have left the log and whose files could not be renamed yet, oldest first.
     to_retire: VecDeque<Arc<Segment>>,
     /// The log is poisoned until [`Self::mend`] completes it.
@@ -90,7 +88,7 @@ impl Log {
     }
 
     fn assemble(
-        shared: Shared,
+        mut shared: Shared,
         config: Config,
         listed: SegmentList,
         recovered: &Recovered,
@@ -101,6 +99,13 @@ impl Log {
             .unwrap_or_else(|| unreachable!("recovery leaves at least one segment"));
         // What was read and found whole may be in the system's memory only.
         let dirty = shared.unsynced();
+        let compacted_to = recovered.compacted_to;
+        let purged = recovered.purged.unwrap_or_else(|| {
+            let compacted = shared.snapshot().into_iter();
+            let compacted = compacted.take_while(|segment| segment.base < compacted_to);
+            Purged::unknown(compacted_to, compacted.map(|segment| segment.size()).sum())
+        });
+        (shared.compacted_to, shared.purged) = (compacted_to.0.into(), purged.into());
         Self {
             config,
             reader: Reader {
@@ -117,7 +122,6 @@ impl Log {
             indexed_bytes: 0,
             active_first_ms: None,
             retired: Vec::new(),
-            compacted_to: recovered.compacted_to,
             to_retire: VecDeque::new(),
             unfinished_truncation: None,
             listed,

@@ -23,7 +23,7 @@ pub use fetched::{FetchOptions, Fetched, headers_in};
 pub(crate) use run::Range as Wanted;
 
 use crate::{
-    Disk, Epochs, Error,
+    Disk, Epochs, Error, Purged,
     segment::{Segment, scan},
     sync::Synced,
     tail::Tail,
@@ -47,6 +47,10 @@ pub(crate) struct Shared {
     /// Bytes in segments.
     pub bytes: AtomicU64,
     pub compactions: AtomicU64,
+    /// Below it each key is there once, where the log is compacted.
+    pub compacted_to: AtomicI64,
+    /// Changes together with `segments`, under their lock.
+    pub purged: RwLock<Purged>,
     pub tail: Arc<RwLock<Tail>>,
     pub epochs: RwLock<Epochs>,
     /// The change of the epochs that their file has. Held while a sync runs.
@@ -109,6 +113,17 @@ impl Reader {
     /// How often compaction has replaced segments since the log was opened.
     pub fn compactions(&self) -> u64 {
         self.shared.compactions.load(Ordering::Acquire)
+    }
+
+    /// See [`crate::Log::compacted_to`].
+    pub fn compacted_to(&self) -> Offset {
+        Offset(self.shared.compacted_to.load(Ordering::Acquire))
+    }
+
+    /// It describes the batches of a read if it is the same before and after that read.
+    pub fn purged(&self) -> Purged {
+        let purged = self.shared.purged.read();
+        *purged.unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Everything below is on the disk, not only on its way there.
@@ -321,6 +336,13 @@ impl Reader {
     /// Each leader epoch with its first offset, oldest first.
     pub fn epochs(&self) -> Vec<(Epoch, Offset)> {
         self.shared.epochs().entries().to_vec()
+    }
+
+    /// Those of [`Self::epochs`] that begin at `from` or later.
+    pub fn epochs_from(&self, from: Offset) -> Vec<(Epoch, Offset)> {
+        let epochs = self.shared.epochs();
+        let older = epochs.entries().partition_point(|(_, start)| *start < from);
+        epochs.entries().get(older..).unwrap_or_default().to_vec()
     }
 
     /// Epoch of the newest record.

@@ -39,6 +39,7 @@ pub struct Recovered {
     pub(crate) changed_directory: bool,
     pub(crate) changed_epochs: bool,
     pub(crate) compacted_to: Offset,
+    pub(crate) purged: Option<crate::Purged>,
 }
 
 pub(crate) fn open(
@@ -71,6 +72,10 @@ pub(crate) fn open(
         offset.unwrap_or(Offset(0))
     });
     recovered.compacted_to = compacted;
+    recovered.purged = contents.purged(&dir);
+    if recovered.purged.is_none() && contents.has(files::PURGED) {
+        recovered.damaged_files.push(files::PURGED);
+    }
     if segments.is_empty() {
         segments.push(Segment::create(
             dir.clone(),
@@ -164,6 +169,8 @@ pub(crate) fn share(
         end: AtomicI64::new(end.0),
         bytes: AtomicU64::new(bytes),
         compactions: AtomicU64::new(0),
+        compacted_to: AtomicI64::new(0),
+        purged: RwLock::default(),
         tail: config.resources.tail.tail(config.tail_bytes_max),
         epochs: RwLock::new(epochs),
         stored_epochs: Mutex::new(0),

@@ -354,6 +354,17 @@ impl Segment {
         Ok(i64::try_from(since.as_millis()).unwrap_or(i64::MAX))
     }
 
+    /// The age of a record of this segment. The record is never younger than the segment's last write, whatever its timestamp says.
+    pub(crate) fn age_ms(&self, timestamp: i64, now_ms: i64) -> Result<i64, Error> {
+        let written_ms = self.modified_ms()?;
+        let at_ms = if timestamp < 0 {
+            written_ms
+        } else {
+            timestamp.min(written_ms)
+        };
+        Ok(now_ms.saturating_sub(at_ms))
+    }
+
     /// After a cut: looks at the batches behind the last time index entry for a newer timestamp.
     fn rescan_newest(self: &Arc<Self>) -> Result<(), Error> {
         let from = match self.newest()? {

@@ -24,6 +24,7 @@ mod in_sync;
 pub mod mirror;
 mod missed;
 pub mod nearby;
+pub mod needs;
 pub mod producers;
 #[cfg(test)]
 mod tests;
@@ -261,6 +262,20 @@ impl Replica {
             .in_sync_min
             .min(self.membership.replicas.len())
             .max(1)
+    }
+
+    /// On a leader: the lowest log end among the replicas outside the ISR whose logs have changed after `since_ms`.
+    pub fn copying_from(&self, since_ms: i64) -> Option<Offset> {
+        let Membership {
+            replicas, in_sync, ..
+        } = &self.membership;
+        let followers = self.leading.as_ref()?.followers.iter();
+        followers
+            .filter(|(id, follower)| {
+                replicas.contains(id) && !in_sync.contains(id) && follower.moved_ms > since_ms
+            })
+            .filter_map(|(_, follower)| follower.at.map(|at| at.next))
+            .min()
     }
 
     pub fn is_under_min_in_sync(&self) -> bool {

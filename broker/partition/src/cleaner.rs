@@ -125,7 +125,6 @@ impl Queue {
                 keys_bytes_max,
                 producers: pending.task.producers.into_iter().collect(),
                 aborted: &|range| pending.task.aborted.overlapping(range),
-                removes_markers: pending.task.removes_markers,
                 stop: &pending.stop,
                 pace: &|bytes| {
                     let pause = steps.borrow_mut().after(bytes, pending.space.is_tight());

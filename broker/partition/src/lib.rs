@@ -71,7 +71,7 @@ pub use blocking::Pool;
 pub use client_reads::ClientReads;
 pub use commitlog::{FileRange, Sent};
 pub use config::Config;
-pub use handle::{DeleteError, Handle, Progress, Role, Status};
+pub use handle::{CompactionDue, DeleteError, Handle, Progress, Role, Status};
 pub use inspect::{Inspect, Objection, RecordFault};
 pub use mirror_writes::{MirrorAnswer, MirrorWrite, MirrorWrites};
 pub use read::{Limit, Read, ReadData, ReadError, TimedOffset, records};

@@ -28,6 +28,7 @@ struct Inner {
     isr_expands: Counter,
     producers_evicted: Counter,
     records: Family<TopicLabel, Counter>,
+    removed_before_backup: Family<TopicLabel, Counter>,
     scrubbed_bytes: Counter,
     damaged: Counter,
     repaired: Counter,
@@ -67,6 +68,11 @@ impl Metrics {
                 "records",
                 "Records appended to a topic, by its leaders here",
                 self.0.records.clone(),
+            );
+            registry.register(
+                "records_removed_before_backup",
+                "Offsets that retention or compaction passed on a nearly full disk before the backup had confirmed them",
+                self.0.removed_before_backup.clone(),
             );
             registry.register_collector(Box::new(Waiting {
                 roster: roster.clone(),
@@ -126,6 +132,13 @@ impl Metrics {
             topic: topic.to_owned(),
         };
         self.0.records.get_or_create(&label).clone()
+    }
+
+    pub(super) fn removed_before_backup(&self, topic: &str, count: u64) {
+        let label = TopicLabel {
+            topic: topic.to_owned(),
+        };
+        (self.0.removed_before_backup.get_or_create(&label)).inc_by(count);
     }
 
     pub(super) fn producers_evicted(&self, count: u64) {

@@ -13,6 +13,7 @@ use std::{
 
 use broker_runtime::disk::{CheckSchedule, Disk};
 use broker_runtime::telemetry::Telemetry;
+use machine::replica::needs::Room;
 use prometheus_client::metrics::gauge::Gauge;
 
 /// The longest time between two looks.
@@ -85,6 +86,14 @@ impl Space {
     /// Producers will soon be refused, so no record is kept only for a backup.
     pub(super) fn is_tight(&self) -> bool {
         self.0.tight.load(Ordering::Relaxed)
+    }
+
+    pub(super) fn room(&self) -> Room {
+        match (self.is_exhausted(), self.is_tight()) {
+            (true, _) => Room::Exhausted,
+            (false, true) => Room::Tight,
+            (false, false) => Room::Enough,
+        }
     }
 
     /// What producers are told.

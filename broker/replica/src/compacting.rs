@@ -1,6 +1,7 @@
 //! Decides how much of a replica's log may be compacted.
 
-use commitlog::{Compaction, Error};
+use commitlog::{Compaction, Error, PurgeLimit};
+use machine::replica::needs::{Cleaning, Need, Needs, Room};
 use model::Offset;
 
 use crate::{AbortedIndex, Local};
@@ -9,7 +10,6 @@ use crate::{AbortedIndex, Local};
 pub struct CompactionTask {
     pub compaction: Compaction,
     pub aborted: AbortedIndex,
-    pub removes_markers: bool,
     /// The last offset of each idempotent producer.
     pub producers: Vec<(i64, Offset)>,
 }
@@ -22,36 +22,57 @@ impl Local {
         now_ms: i64,
         wall_ms: i64,
     ) -> Result<Option<CompactionTask>, Error> {
-        self.begin_compaction_below(Offset(i64::MAX), now_ms, wall_ms)
+        self.begin_compaction_for(self.needs(Room::Enough), now_ms, wall_ms)
     }
 
-    /// As [`Self::begin_compaction`], but no record from `kept` on is touched.
+    /// As [`Self::begin_compaction`], with more `needs` than those of [`Self::needs`].
     ///
     /// # Errors
     /// As [`commitlog::Log::begin_compaction`].
-    pub fn begin_compaction_below(
+    pub fn begin_compaction_for(
         &mut self,
-        kept: Offset,
+        needs: Needs,
         now_ms: i64,
         wall_ms: i64,
     ) -> Result<Option<CompactionTask>, Error> {
-        if self.tier.is_some() {
+        if self.fault.is_some() {
             return Ok(None);
         }
-        // A replica that copies the log needs every delayed record that was handed over.
-        if self.fault.is_some() || self.hidden_upto() > self.log.start_offset() {
-            return Ok(None);
-        }
-        // Neither a delayed record nor one of an open transaction may replace a readable record.
-        let upto = self.last_stable_offset().min(kept);
         self.log.roll_if_due(now_ms)?;
-        let membership = self.machine.membership();
-        let compaction = self.log.begin_compaction(upto, wall_ms)?;
-        Ok(compaction.map(|compaction| CompactionTask {
+        let upto = needs.limit(Cleaning::Compaction);
+        let Some(mut compaction) = self.log.begin_compaction(upto, wall_ms)? else {
+            return Ok(None);
+        };
+        // The bound of a replica's absence. A restart must not cost a copy of the log, however short the topic's setting is.
+        let absence_ms = compaction.policy().tombstones_ms.max(self.rules.lag_max_ms);
+        let needs = needs.with(
+            Need::CopyingReplica,
+            self.copying_from(now_ms.saturating_sub(absence_ms)),
+        );
+        compaction.limit_purge(PurgeLimit {
+            below: needs.limit(Cleaning::Purge),
+            delay_ms: if needs.delays(Cleaning::Purge) {
+                absence_ms
+            } else {
+                0
+            },
+        });
+        Ok(Some(CompactionTask {
             compaction,
             aborted: self.aborted.clone(),
-            removes_markers: membership.in_sync.len() >= membership.replicas.len(),
             producers: self.machine.producers().last_offsets().collect(),
         }))
+    }
+
+    /// The first offset that this replica or one of its followers is copying.
+    ///
+    /// A copy that has not passed the earlier purges starts over after any further one, so it needs the whole log.
+    fn copying_from(&self, since_ms: i64) -> Option<Offset> {
+        let (start, end) = (self.log.start_offset(), self.log.end_offset());
+        let next = self.machine.copying_from(since_ms);
+        match next.unwrap_or(end) < self.reader.purged().below {
+            true => Some(start),
+            false => next,
+        }
     }
 }

@@ -11,7 +11,7 @@ use model::{
     batch::{self, Batch, txn::Marker},
 };
 
-use crate::{Answer, Effect, Local, is_of_the_disk, producers};
+use crate::{Answer, Effect, Gaps, Local, is_of_the_disk, producers};
 
 /// A smaller batch is copied out of the leader's answer.
 const SHARED_BYTES_MIN: usize = 256 << 10;
@@ -38,13 +38,19 @@ impl Local {
             self.hear(&answer);
             return (true, Vec::new());
         }
+        let starts_over = self.is_cut_by(&answer);
         let applied = match answer {
+            Answer::Records { log_start, .. } if starts_over => self.copy_again(log_start, now_ms),
             Answer::Records {
                 batches,
                 high_watermark,
                 log_start,
+                gaps,
                 ..
-            } => self.copy(batches, high_watermark, log_start, now_ms),
+            } => {
+                self.leader_compacted_to = gaps.compacted_to;
+                self.copy(batches, high_watermark, (log_start, &gaps), now_ms)
+            }
             Answer::Diverging { known, .. } => self.cut(known, now_ms),
             Answer::Reset { start, .. } => self.reset(start, now_ms),
         };
@@ -69,6 +75,14 @@ impl Local {
         (false, effects)
     }
 
+    /// Whether the answer removes records from the end of this log.
+    pub fn is_cut_by(&self, answer: &Answer) -> bool {
+        match answer {
+            Answer::Records { gaps, .. } => self.may_miss(gaps.purged),
+            Answer::Diverging { .. } | Answer::Reset { .. } => true,
+        }
+    }
+
     /// The same records may have come twice, to a follower that reported again meanwhile; the leader says
     /// each watermark once. It found this log alike up to where the answer begins, and what has been added
     /// since came from it.
@@ -76,10 +90,12 @@ impl Local {
         if let Answer::Records {
             from,
             high_watermark,
+            gaps,
             ..
         } = answer
             && *from < self.log.end_offset()
         {
+            self.leader_compacted_to = gaps.compacted_to;
             let known = self.machine.high_watermark();
             self.machine.copied(self.ends(), known.max(*high_watermark));
         }
@@ -89,7 +105,7 @@ impl Local {
         &mut self,
         runs: Vec<Bytes>,
         high_watermark: Offset,
-        log_start: Offset,
+        (log_start, gaps): (Offset, &Gaps),
         now_ms: i64,
     ) -> Result<(), Error> {
         self.drop_unproven(log_start, now_ms)?;
@@ -102,6 +118,8 @@ impl Local {
                 batch.verify_crc()?;
             }
             self.begin_with(&batches)?;
+            self.inherit_purges(gaps.purged)?;
+            batches = gaps.with_epoch_starts(batches, self.log.end_offset());
             let run: Vec<Bytes> = batches.iter().map(|b| detached(&b.bytes)).collect();
             if batches.iter().any(|batch| batch.header.is_held()) {
                 self.begin_holding()?;
@@ -144,6 +162,9 @@ impl Local {
         let end = self.log.end_offset();
         let own = self.reader.epoch_end(known.0);
         let to = divergence::cut_to(known, own, end);
+        if self.is_compacted_beyond(to) {
+            return self.copy_again(self.log.start_offset().min(to), now_ms);
+        }
         tracing::info!(
             partition = %self.partition,
             from = %end,
@@ -174,6 +195,15 @@ impl Local {
             end = %self.log.end_offset(),
             %start,
             "the leader's log begins later: starting over there"
+        );
+        self.start_over(start, now_ms)
+    }
+
+    fn copy_again(&mut self, start: Offset, now_ms: i64) -> Result<(), Error> {
+        tracing::warn!(
+            partition = %self.partition,
+            end = %self.log.end_offset(),
+            "the follower's log may disagree with the leader's after compaction, so the follower copies the whole log again"
         );
         self.start_over(start, now_ms)
     }

@@ -1,5 +1,6 @@
 //! Deleting records because somebody asks for it.
 
+use machine::replica::needs::{Cleaning, Room};
 use model::Offset;
 
 use crate::Local;
@@ -56,5 +57,10 @@ impl Local {
         }
         // A record that waits stays, and so does what lies behind it.
         Ok(before.min(self.deletable_end().max(self.log.start_offset())))
+    }
+
+    /// DeleteRecords waits for no need outside the replica, and the room on the disk changes nothing.
+    pub(crate) fn deletable_end(&self) -> Offset {
+        self.needs(Room::Enough).limit(Cleaning::DeleteRecords)
     }
 }

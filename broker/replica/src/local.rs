@@ -11,7 +11,7 @@ use std::{
 
 use bytes::Bytes;
 use commitlog::{Error, Log, Reader};
-use machine::metadata::tier::Tier;
+use machine::metadata::tier::{Tier, TieredProducers};
 use machine::replica::{
     Ack, Admission, Ends, Membership, Position, Refusal, Replica, Rules, Token,
     transactions::Writer,
@@ -122,6 +122,8 @@ pub struct Local {
     pub(crate) elected: Option<Membership>,
     /// The producers were counted from this offset on, without a file that has the older ones.
     pub(crate) counted_from: Option<Offset>,
+    pub(crate) tiered_producers: Option<TieredProducers>,
+    pub(crate) leader_compacted_to: Offset,
 }
 
 #[derive(Debug, Default)]
@@ -236,7 +238,7 @@ impl Local {
         (now_ms, deadline_ms): (i64, i64),
         token: Token,
     ) -> Admission {
-        if self.lacks_producers().is_some() && self.machine.awaits_producer(&batch.header, now_ms) {
+        if self.awaits_producer(&batch.header, writer) {
             return self.turn_away(&batch.header, Refusal::NotLeader, now_ms);
         }
         if batch.header.is_held()

@@ -118,6 +118,8 @@ impl Opening<'_> {
             tier: None,
             elected: None,
             counted_from: counted.from,
+            tiered_producers: None,
+            leader_compacted_to: Offset(0),
         })
     }
 }

@@ -15,7 +15,7 @@ use model::archive::ManifestRef;
 use model::batch::txn::{Aborted, Marker};
 use model::{Offset, batch};
 
-use crate::{Effect, Local, is_of_the_disk};
+use crate::{Effect, Gaps, Local, is_of_the_disk};
 
 /// The store's answer to [`Local::lacks_records`].
 #[derive(Debug)]
@@ -52,7 +52,7 @@ impl Local {
             }
             Refill::End(_) => return Vec::new(),
         };
-        match self.copy(batches, tier.end(), tier.start, now_ms) {
+        match self.copy(batches, tier.end(), (tier.start, &Gaps::default()), now_ms) {
             Ok(()) if is_last => self.lead(now_ms),
             Ok(()) => Vec::new(),
             Err(error) => self.refill_failed(&error, now_ms),
@@ -88,7 +88,9 @@ impl Local {
             return agreed;
         }
         if agreed.leader_epoch > known.0 {
-            refills = self.adopt_store(now_ms).unwrap_or_else(|error| {
+            let adopted = self.adopt_store(now_ms);
+            let adopted = adopted.and_then(|refills| self.end_purges().map(|()| refills));
+            refills = adopted.unwrap_or_else(|error| {
                 effects.extend(self.fail(&error, now_ms));
                 false
             });

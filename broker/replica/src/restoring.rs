@@ -18,7 +18,7 @@ use model::batch::txn::{Marker, Producer};
 use model::{BrokerId, Epoch, Offset, TopicPartition, batch};
 
 use crate::producers::Snapshot;
-use crate::{Local, Opening, Timing, Watermarks};
+use crate::{Gaps, Local, Opening, Timing, Watermarks};
 
 /// A sync opens the indexes of all segments that were closed since the last one, so syncs must not be rare.
 const SYNC_BYTES: u64 = 1 << 20;
@@ -122,7 +122,7 @@ impl Restoring {
     /// A batch is damaged or out of order, or the disk refuses.
     pub fn append(&mut self, batches: Vec<Bytes>) -> Result<(), Error> {
         let local = &mut self.local;
-        local.copy(batches, ALL_COMMITTED, self.start, 0)?;
+        local.copy(batches, ALL_COMMITTED, (self.start, &Gaps::default()), 0)?;
         local.holding.settle(local.log.end_offset());
         if local.log.unsynced_bytes() >= SYNC_BYTES {
             local.log.sync()?;

@@ -5,6 +5,8 @@ use commitlog::{Error, Reader};
 use machine::replica::{Position, divergence};
 use model::{Epoch, Offset};
 
+use crate::Gaps;
+
 /// Where a follower stands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Standing {
@@ -30,6 +32,7 @@ pub enum Answer {
         log_start: Offset,
         /// Whole batches, each one or a run of them; none when only the watermark is news.
         batches: Vec<Bytes>,
+        gaps: Gaps,
     },
     /// The logs part: an epoch of the leader and where it ends there.
     Diverging {
@@ -60,6 +63,17 @@ pub enum Looked {
 }
 
 impl Answer {
+    /// Tells a follower only where the log begins, and how far it is committed and compacted.
+    pub fn without_batches(reader: &Reader, from: Offset, high_watermark: Offset) -> Self {
+        Self::Records {
+            from,
+            high_watermark,
+            log_start: reader.start_offset(),
+            batches: Vec::new(),
+            gaps: Gaps::without_batches(reader),
+        }
+    }
+
     /// Where the follower stood that this is for.
     pub fn from(&self) -> Offset {
         match self {
@@ -118,7 +132,7 @@ pub fn look(
 pub fn look_by(
     reader: &Reader,
     standing: &Standing,
-    read: impl FnOnce(Offset, Offset) -> Result<Option<Vec<Bytes>>, Error>,
+    mut read: impl FnMut(Offset, Offset) -> Result<Option<Vec<Bytes>>, Error>,
     high_watermark: impl FnOnce() -> Offset,
 ) -> Looked {
     let from = standing.position.next;
@@ -132,12 +146,25 @@ pub fn look_by(
     if from == end {
         return Looked::Nothing;
     }
-    match read(from, end) {
+    let (read, purged) = loop {
+        // A compaction may end during the read.
+        let purged = reader.purged();
+        let read = read(from, end);
+        if reader.purged() == purged {
+            break (read, purged);
+        }
+    };
+    match read {
         Ok(Some(batches)) => Looked::Answer(Answer::Records {
             from,
             high_watermark: high_watermark(),
             log_start: start,
             batches,
+            gaps: Gaps {
+                compacted_to: reader.compacted_to(),
+                purged,
+                epochs: reader.epochs_from(from),
+            },
         }),
         Ok(None) => Looked::Cold,
         Err(error) => Looked::Unreadable(error),

@@ -8,16 +8,20 @@ pub(crate) mod tests;
 
 use commitlog::{Error, Retention};
 use machine::metadata::tier::Tier;
-use machine::replica::producers::Producers;
+use machine::replica::needs::{Cleaning, Needs};
 use model::Offset;
 use model::archive::ManifestRef;
 
-use crate::Local;
+use crate::{Local, producers};
 
 impl Local {
-    /// Must precede the [`Self::assign`] of the same image. Deletes nothing.
+    /// Must precede the [`Self::assign`] of the same image. Deletes no record.
     pub fn set_tier(&mut self, tier: Option<Tier>) {
-        self.tier = tier;
+        let was_tiered = std::mem::replace(&mut self.tier, tier).is_some();
+        // The replica may have written its producers down before it knew that the store has older ones.
+        if !was_tiered && self.uncounted_below().is_some() {
+            producers::forget(&self.directory);
+        }
     }
 
     pub fn tier(&self) -> Option<Tier> {
@@ -30,19 +34,17 @@ impl Local {
             .map_or_else(|| self.log.start_offset(), |tier| tier.start)
     }
 
-    /// Deletes the records below the tier's start, and then the segments below `kept` that the store has and `local` does not keep.
+    /// Deletes the records below the tier's start, and then the segments that neither `local` nor one of the `needs` keeps.
     ///
     /// # Errors
     /// As [`commitlog::Log::retain`].
-    pub fn offload(&mut self, local: Retention, kept: Offset, wall_ms: i64) -> Result<(), Error> {
+    pub fn offload(&mut self, local: Retention, needs: &Needs, wall_ms: i64) -> Result<(), Error> {
         let Some(tier) = self.tier else {
             return Ok(());
         };
         let start = self.log.start_offset();
         let deleted = tier.start.min(self.deletable_end()).max(start);
-        let stored = tier.manifest.filter(|of| self.has_last_of(of));
-        let stored = stored.map_or(start, |_| tier.needed_from());
-        let upto = stored.min(self.deletable_end()).min(kept);
+        let upto = needs.limit(Cleaning::LocalRetention);
         // Whole segments go first, because that also works on a full disk.
         let log = &mut self.log;
         let hidden = log.retain(Retention::NOTHING, wall_ms, deleted);
@@ -53,6 +55,13 @@ impl Local {
             self.store_producers();
         }
         hidden.and(expired).and(rest)
+    }
+
+    /// In a tiered partition, the store has this log's records below that offset, and the releases of the delayed ones.
+    pub(crate) fn stored_end(&self) -> Option<Offset> {
+        let tier = self.tier?;
+        let stored = tier.manifest.filter(|manifest| self.has_last_of(manifest));
+        Some(stored.map_or_else(|| self.log.start_offset(), |_| tier.needed_from()))
     }
 
     /// Closes the active segment if `local` is due for it. Returns the end of the segments that `local` does not keep.
@@ -75,22 +84,6 @@ impl Local {
     pub fn unstored_from(&self) -> Offset {
         let start = self.log.start_offset();
         self.tier.map_or(start, |tier| tier.end().max(start))
-    }
-
-    /// The offset below which this replica has not counted the producers, if the manifest has them.
-    pub fn lacks_producers(&self) -> Option<(ManifestRef, Offset)> {
-        let (tier, below) = self.tier.zip(self.counted_from)?;
-        let manifest = tier.manifest?;
-        (tier.start < below && below <= tier.end()).then_some((manifest, below))
-    }
-
-    /// Takes over the producers of the slab that has the record before `below`. A stale answer is ignored.
-    pub fn inherit(&mut self, older: Producers, below: Offset) {
-        if self.counted_from.take_if(|from| *from == below).is_some() {
-            self.machine.inherit_producers(older, below);
-            self.uncounted_bytes = self.uncounted_bytes.max(1);
-            self.store_producers();
-        }
     }
 
     /// Makes the log of a new leader continue the store's. A manifest is never cut, so a log that disagrees with it is emptied.

@@ -1,5 +1,6 @@
 //! What every replica gets now and then: retention, and what it knows written down.
 
+use machine::replica::needs::{Cleaning, Room};
 use machine::replica::{Ends, producers::Producers};
 use model::Offset;
 
@@ -12,26 +13,14 @@ impl Local {
     /// The look that every replica gets once in the retention interval. Producers without a batch since
     /// `producers_since_ms` are forgotten.
     pub fn sweep(&mut self, now_ms: i64, wall_ms: i64, producers_since_ms: i64) {
-        self.sweep_below(Offset(i64::MAX), now_ms, wall_ms, producers_since_ms);
+        let limit = self.needs(Room::Enough).limit(Cleaning::Retention);
+        self.sweep_below(limit, now_ms, wall_ms, producers_since_ms);
     }
 
-    /// The start that retention would leave now, if it deleted no record from `kept` on.
-    ///
-    /// # Errors
-    /// A segment cannot be read.
-    pub fn start_after_retention(
-        &self,
-        kept: Offset,
-        wall_ms: i64,
-    ) -> Result<Offset, commitlog::Error> {
-        self.log
-            .start_after_retention(wall_ms, self.deletable_end().min(kept))
-    }
-
-    /// As [`Self::sweep`], but retention deletes no record from `kept` on.
+    /// As [`Self::sweep`], with the limit of more needs than those of [`Self::needs`].
     pub fn sweep_below(
         &mut self,
-        kept: Offset,
+        limit: Offset,
         now_ms: i64,
         wall_ms: i64,
         producers_since_ms: i64,
@@ -46,11 +35,10 @@ impl Local {
             );
             false
         });
-        // What nobody could read yet is never too old.
         let upto = match self.tier {
             // The start of a tiered log moves through the metadata.
             Some(_) => self.log.start_offset(),
-            None => self.deletable_end().min(kept),
+            None => limit,
         };
         match self.log.apply_retention(wall_ms, upto) {
             Ok(start) => {
@@ -88,12 +76,6 @@ impl Local {
         }
     }
 
-    /// What lies below may be deleted: everybody can read it, and nothing there waits.
-    pub fn deletable_end(&self) -> Offset {
-        let end = self.readable_end();
-        self.holding.oldest().map_or(end, |oldest| oldest.min(end))
-    }
-
     /// Forgets producers without a batch since `since_ms`.
     pub fn expire_producers(&mut self, since_ms: i64) {
         self.machine.expire_producers(since_ms);
@@ -119,7 +101,7 @@ impl Local {
     /// The producers as the log has them, to be written down. `None` while more is known of them than the log has.
     pub(crate) fn snapshot(&self) -> Option<Snapshot> {
         // Without a file, the next start also knows that producers are missing.
-        if self.fault.is_some() || !self.staged.is_empty() || self.lacks_producers().is_some() {
+        if self.fault.is_some() || !self.staged.is_empty() || self.uncounted_below().is_some() {
             return None;
         }
         Snapshot::of(

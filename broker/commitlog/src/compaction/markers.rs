@@ -31,19 +31,13 @@ impl Markers {
         }
     }
 
-    pub(super) fn decide(
-        &mut self,
-        header: &Header,
-        marker: Marker,
-        may_go: bool,
-        now_ms: i64,
-    ) -> Action {
+    pub(super) fn decide(&mut self, header: &Header, marker: Marker, may_go: bool) -> Action {
         if self.with_batches.remove(&marker.producer.id) {
             return Action::Keep;
         }
         match header.delete_horizon_ms() {
             None => Action::SetDeleteHorizon,
-            Some(at_ms) if at_ms > now_ms || !may_go => Action::Keep,
+            Some(_) if !may_go => Action::Keep,
             Some(_) => {
                 if !marker.is_commit {
                     self.removed_aborts.push(header.base_offset);

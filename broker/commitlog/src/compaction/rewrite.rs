@@ -10,7 +10,7 @@ use model::batch::txn::{Committed, Marker};
 use model::batch::{Batch, Candidate, Header, Kept};
 
 use super::markers::{Action, Markers};
-use super::{Compaction, Means, newest::Newest, output::Output, whole};
+use super::{Compaction, Means, Purged, newest::Newest, output::Output, whole};
 use crate::{
     Error,
     segment::{Segment, scan},
@@ -21,6 +21,7 @@ pub(super) struct Rewrite<'a> {
     pub newest: &'a Newest,
     pub means: &'a Means<'a>,
     pub markers: &'a mut Markers,
+    pub purged: &'a mut Purged,
 }
 
 impl Rewrite<'_> {
@@ -96,9 +97,7 @@ impl Rewrite<'_> {
             .codec
             .inflate(batch)
             .map_err(Error::io("inflate records of", segment.path()))?;
-        let tombstones_go = header
-            .delete_horizon_ms()
-            .is_some_and(|at| self.task.removes_tombstones && at <= self.task.now_ms);
+        let tombstones_go = self.may_purge(header);
         let kept = Kept::of(header, &payload, |record| {
             !is_aborted && self.stays(record, tombstones_go)
         })?;
@@ -126,12 +125,14 @@ impl Rewrite<'_> {
 
     fn left_of_marker(&mut self, batch: &Batch) -> Result<Option<(Header, Bytes)>, Error> {
         let (header, now_ms) = (&batch.header, self.task.now_ms);
-        let may_go = self.means.removes_markers && !self.is_needed(header);
-        let action =
-            Marker::of(batch).map(|marker| self.markers.decide(header, marker, may_go, now_ms));
+        let may_go = self.may_purge(header) && !self.is_needed(header);
+        let action = Marker::of(batch).map(|marker| self.markers.decide(header, marker, may_go));
         match action {
             None | Some(Action::Keep) => Ok(Some((*header, batch.bytes.clone()))),
-            Some(Action::Remove) => Ok(None),
+            Some(Action::Remove) => {
+                self.purged.add(header.base_offset);
+                Ok(None)
+            }
             Some(Action::SetDeleteHorizon) => {
                 let kept = Kept::of(header, &batch.payload(), |_| true)?;
                 let kept =
@@ -142,7 +143,13 @@ impl Rewrite<'_> {
         }
     }
 
-    fn stays(&self, record: Candidate<'_>, tombstones_go: bool) -> bool {
+    fn may_purge(&self, header: &Header) -> bool {
+        let (limit, now_ms) = (self.task.purge_limit, self.task.now_ms);
+        (header.delete_horizon_ms())
+            .is_some_and(|at| limit.allows(header.last_offset(), at, now_ms))
+    }
+
+    fn stays(&mut self, record: Candidate<'_>, tombstones_go: bool) -> bool {
         if record.offset >= self.newest.upto() {
             return true;
         }
@@ -150,7 +157,14 @@ impl Rewrite<'_> {
         let Some(key) = record.key else {
             return false;
         };
-        !(self.newest.has_newer(key, record.offset) || (record.is_tombstone && tombstones_go))
+        if self.newest.has_newer(key, record.offset) {
+            return false;
+        }
+        let is_purged = record.is_tombstone && tombstones_go;
+        if is_purged {
+            self.purged.add(record.offset);
+        }
+        !is_purged
     }
 
     /// The last batch of a producer tells its sequence. That of all tells where the log goes on: nothing may be

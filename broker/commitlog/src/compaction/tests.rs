@@ -76,7 +76,6 @@ fn means(stop: &AtomicBool) -> Means<'_> {
         keys_bytes_max: 1 << 20,
         producers: HashMap::new(),
         aborted: &|_| Ok(Vec::new()),
-        removes_markers: true,
         stop,
         pace: &|_| (),
     }
@@ -601,4 +600,58 @@ fn a_removed_record_is_not_served_from_memory() {
         model::batch::Header::parse(&read[0]).unwrap().base_offset,
         Offset(1)
     );
+}
+
+#[test]
+fn timestamp_in_the_future_does_not_delay_compaction() {
+    let now_ms = i64::try_from(std::time::UNIX_EPOCH.elapsed().unwrap().as_millis()).unwrap();
+    let policies: [fn(&mut Policy); 3] = [
+        |p| p.lag_min_ms = 0,
+        |p| p.lag_min_ms = DAY_MS,
+        |p| (p.dirty_ratio_min, p.lag_max_ms) = (1.0, DAY_MS),
+    ];
+    for (policy, is_due_at_once) in policies.into_iter().zip([true, false, false]) {
+        let dir = tempfile::tempdir().unwrap();
+        let mut log = open(dir.path(), with(policy));
+        append(
+            &mut log,
+            now_ms + 365 * DAY_MS,
+            &[("a", Some("1")), ("a", Some("2"))],
+        );
+        close_segment(&mut log);
+        assert_eq!(compact(&mut log, now_ms), is_due_at_once);
+        compact(&mut log, now_ms + 2 * DAY_MS);
+        assert_eq!(records_from(&mut log, Offset(0)).len(), 1);
+    }
+}
+
+#[test]
+fn logs_that_purge_the_same_tombstones_at_other_times_have_the_same_summary() {
+    let purged = |horizons_ms: [i64; 2], purges_ms: &[i64]| {
+        let dir = tempfile::tempdir().unwrap();
+        let mut log = open(dir.path(), config());
+        let mut step = |record, now_ms| {
+            append(&mut log, 1, &[record]);
+            close_segment(&mut log);
+            assert!(compact(&mut log, now_ms));
+        };
+        step(("first", Some("1")), 0);
+        step(("a", None), horizons_ms[0] - DAY_MS);
+        step(("b", None), horizons_ms[1] - DAY_MS);
+        for now_ms in purges_ms {
+            step(("c", Some("1")), *now_ms);
+        }
+        let purged = log.reader().purged();
+        let summary = log.suspend().unwrap();
+        if let Some(resumed) = summary.and_then(|of| Log::resume(dir.path(), &config(), &of)) {
+            assert_eq!(resumed.reader().purged(), purged);
+        }
+        assert_eq!(open(dir.path(), config()).reader().purged(), purged);
+        purged
+    };
+    assert_eq!(purged([10, 20], &[9]), Purged::default());
+    let (both, only_second) = (purged([10, 20], &[20]), purged([20, 10], &[10]));
+    assert_eq!([both.below, only_second.below], [Offset(3); 2]);
+    assert_ne!(both, only_second);
+    assert_eq!(purged([20, 10], &[10, 20]), both);
 }

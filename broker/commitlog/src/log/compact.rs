@@ -11,7 +11,7 @@ use model::Offset;
 use super::{Log, files};
 use crate::{
     Error, checkpoint,
-    compaction::{Compacted, Compaction, Policy, install},
+    compaction::{Compacted, Compaction, Policy, PurgeLimit, Purged, install},
     segment::{Segment, scan},
 };
 
@@ -33,9 +33,10 @@ impl Log {
         segments.truncate(ends.len());
         let mut closed = 0;
         for (segment, end) in segments.iter().zip(&ends) {
-            let young = segment
-                .newest()?
-                .is_some_and(|n| now_ms.saturating_sub(n.timestamp) < policy.lag_min_ms);
+            let young = match segment.newest()?.filter(|_| policy.lag_min_ms > 0) {
+                Some(newest) => segment.age_ms(newest.timestamp, now_ms)? < policy.lag_min_ms,
+                None => false,
+            };
             if *end > upto || young {
                 break;
             }
@@ -45,7 +46,7 @@ impl Log {
         let Some(end) = closed.checked_sub(1).and_then(|i| ends.get(i)).copied() else {
             return Ok(None);
         };
-        let clean_to = self.compacted_to.min(end);
+        let clean_to = self.compacted_to().min(end);
         let (mut all, mut dirty) = (0, 0);
         for (segment, end) in segments.iter().zip(&ends) {
             all += segment.size();
@@ -75,7 +76,8 @@ impl Log {
             now_ms,
             generation: self.shared().lock_synced().generation,
             dirty_ratio,
-            removes_tombstones: true,
+            purge_limit: PurgeLimit::NONE,
+            purged: self.reader.purged(),
         }))
     }
 
@@ -114,7 +116,9 @@ impl Log {
             .zip(segments.iter().skip(first))
             .all(|(old, now)| Arc::ptr_eq(old, now));
         // A segment that was cut may have been filled again, with other records, and closed.
-        if !same || done.generation != self.shared().lock_synced().generation {
+        let is_cut = done.generation != self.shared().lock_synced().generation;
+        let is_purged_otherwise = (done.purged).is_some_and(|(old, _)| old != self.reader.purged());
+        if !same || is_cut || is_purged_otherwise {
             *left = install::discard(&dir)?;
             return Ok(());
         }
@@ -138,13 +142,15 @@ impl Log {
             .map(|(base, size)| Segment::found(dir.clone(), base, size, descriptors.clone()))
             .collect();
         let added: u64 = new.iter().map(|s| s.size()).sum();
-        self.shared()
-            .segments
-            .write()
-            .unwrap_or_else(PoisonError::into_inner)
-            .splice(first..first + count, new);
         // The tail still has the removed records. The index of aborted transactions may no longer hide them.
         self.lock_tail().drop_below(done.clean_to);
+        let segments = self.shared().segments.write();
+        let mut segments = segments.unwrap_or_else(PoisonError::into_inner);
+        segments.splice(first..first + count, new);
+        if let Some((_, purged)) = done.purged {
+            self.show_purged(purged);
+        }
+        drop(segments);
         self.shared().compactions.fetch_add(1, Ordering::Release);
         let bytes = &self.shared().bytes;
         bytes.fetch_add(added, Ordering::Relaxed);
@@ -166,22 +172,43 @@ impl Log {
 
     /// Below it each key is there once.
     pub fn compacted_to(&self) -> Offset {
-        self.compacted_to
+        self.reader.compacted_to()
+    }
+
+    /// For a log that copies another. Durable when it returns. Truncation does not change the value.
+    ///
+    /// # Errors
+    /// [`Error::Io`]. The old value then stays.
+    pub fn set_purged(&mut self, purged: Purged) -> Result<(), Error> {
+        if purged == self.reader.purged() {
+            return Ok(());
+        }
+        self.active.make()?;
+        let shared = self.shared();
+        let stored = purged.store(&*shared.disk, &shared.dir);
+        stored.map_err(Error::io("write", shared.dir.join(files::PURGED)))?;
+        self.show_purged(purged);
+        Ok(())
+    }
+
+    fn show_purged(&self, purged: Purged) {
+        let shown = self.shared().purged.write();
+        *shown.unwrap_or_else(PoisonError::into_inner) = purged;
     }
 
     /// What is cut off is not compacted any more, whatever comes there.
     pub(super) fn lower_compacted_to(&mut self, offset: Offset) -> Result<(), Error> {
-        let before = self.compacted_to;
+        let before = self.compacted_to();
         if offset < before {
             // A retry must write the file again.
             self.store_compacted_to(offset)
-                .inspect_err(|_| self.compacted_to = before)?;
+                .inspect_err(|_| (self.shared().compacted_to).store(before.0, Ordering::Release))?;
         }
         Ok(())
     }
 
     fn store_compacted_to(&mut self, offset: Offset) -> Result<(), Error> {
-        self.compacted_to = offset;
+        (self.shared().compacted_to).store(offset.0, Ordering::Release);
         let path = self.shared().dir.join(files::COMPACTED_TO);
         checkpoint::sync_offset(&*self.shared().disk, &path, offset)
             .map_err(Error::io("write", path))
@@ -207,6 +234,9 @@ impl Log {
             oldest = Some(header.max_timestamp);
             ControlFlow::Break(())
         })?;
-        Ok(oldest.is_some_and(|at| at >= 0 && now_ms.saturating_sub(at) > policy.lag_max_ms))
+        match oldest.filter(|_| policy.lag_max_ms < i64::MAX) {
+            Some(timestamp) => Ok(segment.age_ms(timestamp, now_ms)? > policy.lag_max_ms),
+            None => Ok(false),
+        }
     }
 }

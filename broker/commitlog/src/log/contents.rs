@@ -10,7 +10,7 @@ use std::{
 use model::Offset;
 
 use super::files;
-use crate::{Config, checkpoint, segment::Segment};
+use crate::{Config, Purged, checkpoint, segment::Segment};
 
 #[derive(Debug, Default)]
 pub(crate) struct Contents {
@@ -64,6 +64,11 @@ impl Contents {
             return None;
         }
         checkpoint::read_offset(&dir.join(name))
+    }
+
+    /// `None` if the file is missing or damaged.
+    pub(crate) fn purged(&self, dir: &Path) -> Option<Purged> {
+        self.has(files::PURGED).then(|| Purged::load(dir))?
     }
 
     pub(crate) fn found_segments(&self, dir: &Arc<Path>, config: &Config) -> Vec<Arc<Segment>> {

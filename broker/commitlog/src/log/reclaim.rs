@@ -125,7 +125,7 @@ impl Log {
         let is_installed = match cleaned.change {
             Change::None => true,
             Change::Replace(mut compacted) => {
-                compacted.clean_to = compacted.clean_to.max(self.compacted_to);
+                compacted.clean_to = compacted.clean_to.max(self.compacted_to());
                 let before = self.reader.compactions();
                 self.finish_compaction(compacted)?;
                 self.reader.compactions() > before

@@ -14,6 +14,15 @@ use crate::{
     segment::{Segment, scan},
 };
 
+/// The time from which a segment's age counts.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Age {
+    /// That of its newest record, as in Kafka. A record with a time in the future is not deleted before its retention is over.
+    Record,
+    /// That of its newest record, or of its last write if that is earlier.
+    RecordOrWrite,
+}
+
 impl Log {
     /// The limits of the log's config.
     pub fn retention(&self) -> Retention {
@@ -32,16 +41,25 @@ impl Log {
     /// # Errors
     /// [`Error::Io`]; what was deleted before stays deleted.
     pub fn apply_retention(&mut self, now_ms: i64, upto: Offset) -> Result<Option<Offset>, Error> {
-        self.retain(self.retention(), now_ms, upto)
+        self.delete_expired((self.retention(), Age::Record), now_ms, upto)
     }
 
-    /// As [`Self::apply_retention`], with other limits than those of the config.
+    /// As [`Self::apply_retention`], with other limits than those of the config. A segment is never younger than its last write.
     ///
     /// # Errors
     /// As [`Self::apply_retention`].
     pub fn retain(
         &mut self,
         limits: Retention,
+        now_ms: i64,
+        upto: Offset,
+    ) -> Result<Option<Offset>, Error> {
+        self.delete_expired((limits, Age::RecordOrWrite), now_ms, upto)
+    }
+
+    fn delete_expired(
+        &mut self,
+        limits: (Retention, Age),
         now_ms: i64,
         upto: Offset,
     ) -> Result<Option<Offset>, Error> {
@@ -78,7 +96,8 @@ impl Log {
     /// # Errors
     /// [`Error::Io`].
     pub fn start_after_retention(&self, now_ms: i64, upto: Offset) -> Result<Offset, Error> {
-        self.start_after(self.retention(), now_ms, upto)
+        let (_, end) = self.expired((self.retention(), Age::Record), now_ms, upto)?;
+        Ok(end.max(self.start_offset()))
     }
 
     /// The start that [`Self::retain`] would leave. Deletes nothing.
@@ -91,14 +110,14 @@ impl Log {
         now_ms: i64,
         upto: Offset,
     ) -> Result<Offset, Error> {
-        let (_, end) = self.expired(limits, now_ms, upto)?;
+        let (_, end) = self.expired((limits, Age::RecordOrWrite), now_ms, upto)?;
         Ok(end.max(self.start_offset()))
     }
 
     /// The number of segments that retention deletes, and the end of the last one.
     fn expired(
         &self,
-        limits: Retention,
+        (limits, age): (Retention, Age),
         now_ms: i64,
         upto: Offset,
     ) -> Result<(usize, Offset), Error> {
@@ -115,7 +134,7 @@ impl Log {
             }
             bytes -= segment.size();
             let too_many = limits.bytes.is_some_and(|max| bytes >= max);
-            if !too_many && !self.is_expired(segment, limits, now_ms)? {
+            if !too_many && !self.is_expired(segment, (limits, age), now_ms)? {
                 break;
             }
             expired = (i + 1, end);
@@ -199,7 +218,7 @@ impl Log {
     fn is_expired(
         &self,
         segment: &Arc<Segment>,
-        limits: Retention,
+        (limits, age): (Retention, Age),
         now_ms: i64,
     ) -> Result<bool, Error> {
         let Some(retention_ms) = limits.ms else {
@@ -214,6 +233,9 @@ impl Log {
             },
         };
         let newest = match newest {
+            Some(newest) if age == Age::RecordOrWrite && !is_old(newest) => {
+                return Ok(segment.age_ms(newest, now_ms)? > retention_ms);
+            }
             Some(newest) if newest >= 0 => newest,
             _ => segment.modified_ms()?,
         };

@@ -45,6 +45,7 @@ impl Log {
         self.check_poison()?;
         let size = self.active.size();
         let first_ms = self.active_first_ms.filter(|first| *first >= 0);
+        let first_ms = first_ms.into_iter().chain(self.active_since_ms).min();
         let is_old = |(first, max): (i64, i64)| wall_ms.saturating_sub(first) > max;
         let is_beyond = limits.bytes.is_some_and(|max| size >= max)
             || first_ms.zip(limits.ms).is_some_and(is_old);

@@ -66,11 +66,13 @@ impl Log {
             epochs.assign(epoch, Offset(summary.try_get_i64().ok()?));
         }
         let (_, active) = contents.segments.last()?;
+        let purged = contents.purged(dir);
         let dir: Arc<Path> = dir.into();
         let segments = contents.found_segments(&dir, config);
         let shared = recovery::share(dir, config, segments, epochs, start..end, (end, indexed));
         let recovered = Recovered {
             compacted_to,
+            purged,
             ..Recovered::default()
         };
         let mut log = Self::assemble(shared, config.clone(), SegmentList::default(), &recovered);
@@ -128,7 +130,7 @@ impl Log {
         summary.put_i64(self.start_offset().0);
         summary.put_i64(self.end_offset().0);
         summary.put_i64(shared.lock_synced().indexed.0);
-        summary.put_i64(self.compacted_to.0);
+        summary.put_i64(self.compacted_to().0);
         summary.put_i64(self.active_first_ms.unwrap_or(NO_TIMESTAMP));
         summary.put_i64(newest_ms);
         for (epoch, start) in self.reader.epochs() {

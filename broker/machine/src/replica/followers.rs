@@ -15,6 +15,8 @@ pub(super) struct Follower {
     pub at: Option<Position>,
     /// Last time at which it had everything that the leader had when it asked before.
     pub caught_up_ms: i64,
+    /// The last time at which it reported another log end than before.
+    pub moved_ms: i64,
     /// When it reported last and where the leader's log ended then.
     reported: (i64, Offset),
     /// Partition epoch that it knew then, or -1.
@@ -69,6 +71,9 @@ impl Followers {
         } else if at.next >= before_end {
             // It has all that was there when it asked before: caught up as of then.
             follower.caught_up_ms = follower.caught_up_ms.max(before_ms);
+        }
+        if follower.at.is_none_or(|before| before.next != at.next) {
+            follower.moved_ms = now_ms;
         }
         follower.at = Some(at);
         follower.reported = (now_ms, end);
@@ -136,6 +141,7 @@ impl Follower {
         Self {
             at: None,
             caught_up_ms,
+            moved_ms: NEVER_MS,
             reported: (NEVER_MS, Offset(i64::MAX)),
             knew: -1,
             join_after_ms: NEVER_MS,

@@ -6,10 +6,12 @@ use std::sync::{
 };
 
 use commitlog::{Compacted, Error};
+use machine::replica::needs::{Cleaning, Needs, Room};
+use model::Offset;
 use replica::is_of_the_disk;
 
 use super::hosted::Hosted;
-use crate::{cleaner::Pending, clock};
+use crate::{CompactionDue, cleaner::Pending, clock};
 
 /// A log's compaction that is under way; dropped, it ends.
 #[derive(Debug, Default)]
@@ -17,6 +19,8 @@ pub(super) struct Compacting {
     stop: Option<Arc<AtomicBool>>,
     /// The last one failed, and that was said.
     failing: bool,
+    /// The offset of the last [`crate::Handle::release_compaction`] to this leader.
+    released: Offset,
 }
 
 impl Compacting {
@@ -46,14 +50,16 @@ impl Hosted {
         if self.compacting.stop.is_some() || self.uncleanable {
             return;
         }
-        let (kept, wall_ms) = (self.first_needed(), clock::wall_ms());
-        match self.local.begin_compaction_below(kept, now_ms, wall_ms) {
+        let (needs, wall_ms) = (self.needs(), clock::wall_ms());
+        // Only the leader knows the groups' failed records.
+        let released = match self.local.machine().is_leading() {
+            true => self.compacting.released,
+            false => self.local.leader_compacted_to(),
+        };
+        let begun = (self.local).begin_compaction_for(self.guard(needs, released), now_ms, wall_ms);
+        match begun.and_then(|task| self.ask_groups(&needs, wall_ms).map(|()| task)) {
             Ok(None) => {}
-            Ok(Some(mut task)) => {
-                if self.context.is_restore_held() {
-                    task.compaction.keep_tombstones();
-                    task.removes_markers = false;
-                }
+            Ok(Some(task)) => {
                 let stop = Arc::new(AtomicBool::new(false));
                 self.compacting.stop = Some(stop.clone());
                 self.context.cleaner.run(Pending {
@@ -68,6 +74,39 @@ impl Hosted {
         }
     }
 
+    /// Shows the records whose compaction waits only for the groups.
+    fn ask_groups(&self, needs: &Needs, wall_ms: i64) -> Result<(), Error> {
+        let log = self.local.log();
+        let wanted = needs.limit(Cleaning::Compaction).min(log.active_base());
+        let waits = self.local.machine().is_leading()
+            && self.waits_for_groups(Cleaning::Compaction)
+            && wanted > log.compacted_to().max(log.start_offset());
+        let overdue = || match self.context.space.room() {
+            Room::Enough => {
+                log.start_after(self.settings().failed_records_retention(), wall_ms, wanted)
+            }
+            Room::Tight | Room::Exhausted => Ok(wanted),
+        };
+        let due = waits.then(overdue).transpose()?;
+        *self.shared.compaction_due.lock() = due.map(|overdue| CompactionDue { wanted, overdue });
+        Ok(())
+    }
+
+    pub(super) fn release_compaction(&mut self, below: Offset, now_ms: i64) {
+        if self.local.machine().is_leading() {
+            let has_grown = std::mem::replace(&mut self.compacting.released, below) < below;
+            if has_grown {
+                self.compact(now_ms);
+            }
+        }
+    }
+
+    /// The groups may fail other records under another leader.
+    pub(super) fn forget_compaction_release(&mut self) {
+        self.compacting.released = Offset(0);
+        *self.shared.compaction_due.lock() = None;
+    }
+
     /// The cleaner is through with the log.
     pub(super) fn compacted(
         &mut self,
@@ -78,6 +117,7 @@ impl Hosted {
         if !self.compacting.end(stop) {
             return;
         }
+        let before = self.local.log().compacted_to();
         let finished = match outcome {
             Ok(Some(done)) => {
                 self.compacting.failing = false;
@@ -108,6 +148,10 @@ impl Hosted {
                 self.not_compacted(&error);
             }
         }
+        let compacted = before..self.local.log().compacted_to();
+        self.count_unbacked(Cleaning::Compaction, compacted);
+        // The followers of a guarded topic compact only as far as their leader.
+        self.news.watermark_moved |= self.local.machine().is_leading();
         self.context.roster.changed();
     }
 

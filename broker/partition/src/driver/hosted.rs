@@ -3,6 +3,7 @@
 use std::{collections::HashMap, sync::Arc};
 
 use broker_runtime::disk::Disk;
+use machine::replica::needs::Cleaning;
 use machine::replica::{Ack, Admission, Membership, Position, Refusal, Token};
 use model::{BrokerId, Epoch, Offset, TopicPartition, batch::Batch};
 use replica::{Answer, Effect, Local, NotDeleted};
@@ -99,6 +100,9 @@ impl Hosted {
         } else if machine.is_leading() && self.context.keeps_for_backup() {
             // A follower compacts records that the store may lack.
             self.compacting.stop();
+        }
+        if !machine.is_leading() {
+            self.forget_compaction_release();
         }
         self.publish();
         self.context.sessions.role_changed(self.partition);
@@ -207,7 +211,7 @@ impl Hosted {
         now_ms: i64,
         done: oneshot::Sender<bool>,
     ) {
-        let truncates = !matches!(answer, Answer::Records { .. });
+        let truncates = self.local.is_cut_by(&answer);
         // A replica that catches up copies old records, which no reader has to keep up with.
         if let Answer::Records { batches, .. } = &answer
             && (self.local.machine().membership().in_sync).contains(&self.context.this)
@@ -281,21 +285,18 @@ impl Hosted {
         let wall_ms = clock::wall_ms();
         let start = self.shared.reader.start_offset();
         let expired_ms = self.context.producers_since_ms(wall_ms);
-        let needed = match self.context.is_restore_held() {
-            true => start,
-            false => self.first_needed(),
-        };
-        let due = if self.is_retention_guarded() {
-            let kept = released.unwrap_or(start).min(needed);
-            self.local.sweep_below(kept, now_ms, wall_ms, expired_ms);
-            self.local
-                .start_after_retention(needed, wall_ms)
+        let needs = self.needs();
+        let guarded = self.guard(needs, released.unwrap_or(start));
+        let limit = guarded.limit(Cleaning::Retention);
+        self.local.sweep_below(limit, now_ms, wall_ms, expired_ms);
+        let due = if self.waits_for_groups(Cleaning::Retention) {
+            (self.local.log())
+                .start_after_retention(wall_ms, needs.limit(Cleaning::Retention))
                 .unwrap_or_else(|error| {
                     tracing::error!(partition = %self.partition, %error, "retention failed");
                     start
                 })
         } else {
-            self.local.sweep_below(needed, now_ms, wall_ms, expired_ms);
             start
         };
         self.shared
@@ -306,11 +307,6 @@ impl Hosted {
             // Who reads nearby must not be sent where the records are gone.
             self.report();
         }
-    }
-
-    /// A full disk takes no dead letters, and retention may be the only way to free it.
-    pub(super) fn is_retention_guarded(&self) -> bool {
-        self.shared.settings.load().is_retention_guarded && !self.context.space.is_exhausted()
     }
 
     /// Tells the leader anew where this follower stands.
@@ -447,13 +443,19 @@ impl Hosted {
             self.shared.nearby.starts_changed.notify_waiters();
         }
         let (mut watermark_moved, mut start_moved) = (false, false);
+        let mut deleted = None;
         self.shared.progress.send_if_modified(|p| {
             let changed = *p != progress;
             watermark_moved = p.high_watermark != progress.high_watermark;
             start_moved = p.local_start != progress.local_start;
+            deleted = (p.leading && p.log_start < progress.log_start)
+                .then_some(p.log_start..progress.log_start);
             *p = progress;
             changed
         });
+        if let Some(deleted) = deleted {
+            self.count_unbacked(Cleaning::Retention, deleted);
+        }
         self.news.watermark_moved |= leading && watermark_moved;
         self.news.records_changed |= leading && start_moved;
     }

@@ -1,13 +1,20 @@
-//! What a driver keeps that it would otherwise delete: for a backup, and in a restored cluster that is held.
+//! Gathers the needs of a log's readers for [`machine::replica::needs`], and counts the records that went in spite of them.
 
+use std::ops::Range;
+
+use machine::metadata::feature::Level;
+use machine::replica::needs::{Cleaning, Need, Needs};
 use model::Offset;
 
 use super::{Context, hosted::Hosted};
 
+/// From this level on, every follower copies the log again if it has missed a tombstone or a marker.
+const COPY_AGAIN_LEVEL: Level = Level(11);
+
 impl Context {
     /// Whether leaders keep the records that the store lacks.
     pub(super) fn keeps_for_backup(&self) -> bool {
-        self.roster.backup().is_on() && !self.space.is_tight()
+        self.roster.backup().is_on() && Need::Backup.stops(Cleaning::Retention, self.space.room())
     }
 
     pub(super) fn is_restore_held(&self) -> bool {
@@ -31,11 +38,58 @@ impl Hosted {
         }
     }
 
-    /// Retention and compaction stop at this offset.
-    pub(super) fn first_needed(&self) -> Offset {
-        match self.local.machine().is_leading() && self.context.keeps_for_backup() {
-            true => self.shared.pins.first_needed(),
-            false => Offset(i64::MAX),
+    /// All needs but that of failed records, whose offset depends on the kind of cleaning: see [`Self::guard`].
+    pub(super) fn needs(&self) -> Needs {
+        let image = self.context.proposals.metadata.image();
+        let own = self.local.needs(self.context.space.room());
+        let absent = own.first(Need::AbsentReplica);
+        let tier = self.local.tier();
+        let waiting = tier
+            .filter(|tier| tier.needed_from() < tier.end() && self.settings().copies_to_store());
+        own.with(Need::Backup, self.unbacked_from())
+            .with(Need::Upload, self.shared.pins.first_read())
+            .with(
+                Need::TieredDelayedRecord,
+                waiting.map(|tier| tier.needed_from()),
+            )
+            .with(
+                Need::HeldRestore,
+                image.is_restore_held().then_some(Offset(0)),
+            )
+            .with(
+                Need::CopyingReplica,
+                absent.filter(|_| image.level < COPY_AGAIN_LEVEL),
+            )
+    }
+
+    /// Adds the records from `released` on to `needs`, if a group keeps its failed records in this topic.
+    pub(super) fn guard(&self, needs: Needs, released: Offset) -> Needs {
+        let is_guarded = self.shared.settings.load().is_retention_guarded;
+        needs.with(Need::FailedRecord, is_guarded.then_some(released))
+    }
+
+    /// Whether the cleaning waits for the groups that keep their failed records in this topic.
+    pub(super) fn waits_for_groups(&self, cleaning: Cleaning) -> bool {
+        self.shared.settings.load().is_retention_guarded
+            && Need::FailedRecord.stops(cleaning, self.context.space.room())
+    }
+
+    /// Counts the offsets in `cleaned` that the cleaning has not kept for the backup, for lack of room.
+    pub(super) fn count_unbacked(&self, cleaning: Cleaning, cleaned: Range<Offset>) {
+        if Need::Backup.stops(cleaning, self.context.space.room()) {
+            return;
         }
+        let first = self.unbacked_from().unwrap_or(cleaned.end);
+        if let Ok(count @ 1..) = u64::try_from(cleaned.end.0 - first.max(cleaned.start).0) {
+            (self.context.metrics).removed_before_backup(&self.topic, count);
+        }
+    }
+
+    /// Only a leader keeps records for the backup. The backup needs no record that is in a slab of the tier.
+    fn unbacked_from(&self) -> Option<Offset> {
+        let is_backed_up =
+            self.local.machine().is_leading() && self.context.roster.backup().is_on();
+        let tiered_end = self.local.tier().map_or(Offset(0), |tier| tier.end());
+        is_backed_up.then(|| self.shared.pins.first_needed().max(tiered_end))
     }
 }

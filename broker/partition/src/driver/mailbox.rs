@@ -42,7 +42,8 @@ pub(crate) enum Job {
     /// See [`replica::Local::inherit`].
     Inherit {
         partition: TopicPartition,
-        older: Box<Producers>,
+        /// `None` if an object is missing or damaged.
+        older: Option<Box<Producers>>,
         below: Offset,
     },
     /// See [`replica::Local::refill`]. `None` if an object is missing or damaged.
@@ -74,6 +75,11 @@ pub(crate) enum Job {
     },
     /// See [`Handle::release_retention`].
     ReleaseRetention {
+        partition: TopicPartition,
+        below: Offset,
+    },
+    /// See [`crate::Handle::release_compaction`].
+    ReleaseCompaction {
         partition: TopicPartition,
         below: Offset,
     },

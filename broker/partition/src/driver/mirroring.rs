@@ -4,6 +4,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use machine::replica::mirror::{Copies, FAIL_OVER_EPOCH, Stage};
+use machine::replica::needs::Cleaning;
 use model::Offset;
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
@@ -116,13 +117,11 @@ impl Hosted {
     /// Like retention, it keeps the records that the backup lacks and those that a group may have parked.
     fn follow_start(&mut self, source_start: Offset) -> Result<Deletion, DeleteError> {
         let start = self.local.log_start();
-        if !self.local.machine().takes_copies() || self.context.is_restore_held() {
+        if !self.local.machine().takes_copies() {
             return Ok(Deletion::Done(start));
         }
-        let stored = self.local.tier().map_or(start, |tier| tier.end());
-        let needed = self.first_needed().max(stored);
-        let mut before = source_start.min(self.local.deletable_end()).min(needed);
-        if self.is_retention_guarded() {
+        let mut before = source_start.min(self.needs().limit(Cleaning::Retention));
+        if self.waits_for_groups(Cleaning::Retention) {
             self.shared.retention_due.store(before.0, Ordering::Relaxed);
             before = before.min(self.retention_released);
         }

@@ -8,7 +8,9 @@ use std::sync::atomic::Ordering;
 
 use commitlog::{Error, Retention};
 use machine::metadata::archive::LEVEL;
-use machine::metadata::tier::Tier;
+use machine::metadata::tier::{PRODUCERS_LEVEL, Tier};
+use machine::replica::needs::Cleaning;
+use machine::replica::producers::Producers;
 use model::{Offset, TopicPartition};
 use replica::{Effect, NotDeleted, Refill};
 
@@ -148,6 +150,36 @@ impl Hosted {
         }
     }
 
+    /// Applies the keeper's answer to a request for the producers below `below`. `None` means a missing or damaged object.
+    pub(super) fn inherit(&mut self, older: Option<Box<Producers>>, below: Offset) {
+        match older {
+            Some(older) => self.local.inherit(*older, below),
+            None if self.settings().copies_to_store() => {}
+            None => {
+                tracing::error!(partition = %self.partition, "the replica gives up the producers of its tiered records; a retried batch of theirs is stored twice");
+                self.local.inherit(Producers::default(), below);
+            }
+        }
+    }
+
+    /// Asks for the producers that the replica lacks. A leader that has them all keeps their bound in the metadata.
+    fn maintain_producers(&mut self) {
+        let (image, keeper) = (
+            self.context.proposals.metadata.image(),
+            &self.context.keeper,
+        );
+        let known = image.archive.tiered_producers.get(&self.partition);
+        self.local.set_tiered_producers(known.copied());
+        if let Some((manifest, below)) = self.local.lacks_producers() {
+            keeper.inherit(self.handle(), manifest, below);
+        } else if image.level >= PRODUCERS_LEVEL
+            && let Some(bound) = self.local.next_tiered_producers()
+        {
+            let leader_epoch = self.local.machine().membership().leader_epoch;
+            keeper.note_producers(self.partition, leader_epoch, bound);
+        }
+    }
+
     fn ask_for_records(&mut self, now_ms: i64) {
         let Some((manifest, from)) = self.local.lacks_records() else {
             return;
@@ -179,9 +211,7 @@ impl Hosted {
             let error = &error as &dyn std::error::Error;
             tracing::error!(partition = %self.partition, error, "local retention failed");
         }
-        if let Some((manifest, below)) = self.local.lacks_producers() {
-            self.context.keeper.inherit(self.handle(), manifest, below);
-        }
+        self.maintain_producers();
         if let Some(operation) = self.urgent_operation() {
             self.post(operation);
         }
@@ -200,13 +230,12 @@ impl Hosted {
         let has_store = self.context.remote.has_store();
         let copies = has_store && settings.copies_to_store();
         let is_tight = self.context.space.is_tight() && has_store && !settings.ends_tiering();
-        let (local, kept) = match (is_tight, copies) {
-            (true, _) => (Retention::NOTHING, None),
-            (false, true) => (settings.local_retention(), self.shared.pins.first_read()),
-            (false, false) => (Retention::default(), None),
+        let local = match (is_tight, copies) {
+            (true, _) => Retention::NOTHING,
+            (false, true) => settings.local_retention(),
+            (false, false) => Retention::default(),
         };
-        let kept = kept.unwrap_or(Offset(i64::MAX));
-        let mut outcome = self.local.offload(local, kept, wall_ms);
+        let mut outcome = self.local.offload(local, &self.needs(), wall_ms);
         if is_tight {
             let removed = self.local.log_mut().remove_retired(i64::MAX);
             outcome = outcome.and(removed);
@@ -285,20 +314,16 @@ impl Hosted {
         released: Option<Offset>,
         wall_ms: i64,
     ) -> Result<Expiry, Error> {
-        // The backup needs no record that is in a slab.
-        let mut needed = self.first_needed().max(tier.end());
-        // A delayed record stays until the store has its release.
-        if tier.needed_from() < tier.end() && self.settings().copies_to_store() {
-            needed = tier.needed_from();
-        }
+        let limit = self.needs().limit(Cleaning::Retention);
         Ok(Expiry {
             tier,
             retention: self.local.log().retention(),
             wall_ms,
-            deletable_end: self.local.deletable_end().min(needed),
+            deletable_end: limit,
             unstored_bytes: self.unstored_bytes()?,
-            local_due: self.local.start_after_retention(needed, wall_ms)?,
-            released: (self.is_retention_guarded()).then(|| released.unwrap_or(tier.start)),
+            local_due: self.local.log().start_after_retention(wall_ms, limit)?,
+            released: (self.waits_for_groups(Cleaning::Retention))
+                .then(|| released.unwrap_or(tier.start)),
         })
     }
 

@@ -1,10 +1,12 @@
 //! Bytes of the sessions between brokers.
 
+mod gaps;
+
 use broker_peer::Part;
 use bytes::{Buf, BufMut, Bytes, BytesMut, TryGetError};
 use machine::replica::Position;
 use model::{Epoch, Offset, TopicId, TopicPartition};
-use replica::{Answer, Standing};
+use replica::{Answer, Gaps, Standing};
 use uuid::Uuid;
 
 /// Bytes that a partition takes at least, for bounding what a count may reserve.
@@ -142,7 +144,8 @@ impl Response {
             .iter()
             .map(|(_, _, answer)| 64 + copied_bytes(answer))
             .sum();
-        let mut out = Vec::with_capacity(8 + size);
+        let trailer = gaps::encode(partitions.iter().map(|(_, _, answer)| answer));
+        let mut out = Vec::with_capacity(8 + size + trailer.len());
         out.put_u8(0);
         put_count(&mut out, partitions.len());
         for (partition, epoch, answer) in partitions {
@@ -152,6 +155,7 @@ impl Response {
                 put_run(&mut out, run);
             }
         }
+        out.extend(trailer);
         out.into()
     }
 
@@ -162,7 +166,8 @@ impl Response {
             .map(|(_, _, answer, _)| 64 + copied_bytes(answer))
             .sum();
         let mut parts = Vec::new();
-        let mut out: Vec<u8> = Vec::with_capacity(8 + size);
+        let trailer = gaps::encode(partitions.iter().map(|(_, _, answer, _)| answer));
+        let mut out: Vec<u8> = Vec::with_capacity(8 + size + trailer.len());
         out.put_u8(0);
         put_count(&mut out, partitions.len());
         for (partition, epoch, answer, files) in partitions {
@@ -178,6 +183,7 @@ impl Response {
                 put_run(&mut out, run);
             }
         }
+        out.extend(trailer);
         parts.push(Part::Bytes(out.into()));
         parts
     }
@@ -193,6 +199,7 @@ impl Response {
             let epoch = Epoch(b.try_get_i32()?);
             partitions.push((partition, epoch, get_answer(&mut b)?));
         }
+        gaps::decode(b, &mut partitions)?;
         Ok(Self::Partitions(partitions))
     }
 }
@@ -224,6 +231,7 @@ fn put_answer(out: &mut Vec<u8>, answer: Answer, file_bytes: usize) -> Vec<Bytes
             high_watermark,
             log_start,
             batches,
+            gaps: _,
         } => {
             out.put_u8(0);
             out.put_i64(from.0);
@@ -265,6 +273,7 @@ fn get_answer(b: &mut Bytes) -> Result<Answer, Malformed> {
                 } else {
                     vec![run]
                 },
+                gaps: Gaps::default(),
             }
         }
         1 => Answer::Diverging {
@@ -366,6 +375,7 @@ mod tests {
                     high_watermark: Offset(8),
                     log_start: Offset(0),
                     batches: vec![Bytes::from_static(b"batches")],
+                    gaps: Default::default(),
                 },
             ),
             (
@@ -399,6 +409,7 @@ mod tests {
             high_watermark: Offset(8),
             log_start: Offset(0),
             batches: runs.iter().map(|run| Bytes::from(*run)).collect(),
+            gaps: Default::default(),
         };
         let file = |content: &'static str| Part::Bytes(Bytes::from(content));
         let parts = Response::encode_with_files(vec![
@@ -433,6 +444,7 @@ mod tests {
                 high_watermark: Offset(8),
                 log_start: Offset(0),
                 batches: vec![Bytes::from(vec![n; size + 2]).slice(1..=size)],
+                gaps: Default::default(),
             };
             let answers = (1..).zip([5, LARGE_RUN_BYTES, 7]).map(records);
             Response::Partitions(answers.map(|one| (partition(3), Epoch(2), one)).collect())

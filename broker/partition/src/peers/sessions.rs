@@ -107,6 +107,8 @@ struct Entry {
     reported: bool,
     /// Watermark that the follower was told last.
     told: Offset,
+    /// See [`replica::Gaps::compacted_to`].
+    told_compacted: Offset,
 }
 
 // === impl Sessions ===
@@ -197,11 +199,11 @@ impl Sessions {
             }
             for (partition, standing) in request.changed {
                 // The follower drops an answer of an older epoch, and with it that watermark.
-                let told = state
+                let (told, told_compacted) = state
                     .entries
                     .get(&partition)
                     .filter(|e| e.standing.epoch == standing.epoch)
-                    .map_or(Offset::UNKNOWN, |e| e.told);
+                    .map_or((Offset::UNKNOWN, Offset(0)), |e| (e.told, e.told_compacted));
                 let had_files = state.entries.get(&partition).is_some_and(|e| {
                     e.had_files && e.standing.position.next == standing.position.next
                 });
@@ -211,6 +213,7 @@ impl Sessions {
                     sent: false,
                     reported: false,
                     told,
+                    told_compacted,
                 };
                 if standing.is_read {
                     self.0.nearby.store(true, Ordering::Relaxed);
@@ -328,9 +331,7 @@ impl Sessions {
             }
             entry.sent = true;
             entry.had_files |= !found.files.is_empty();
-            if let Answer::Records { high_watermark, .. } = &found.answer {
-                entry.told = *high_watermark;
-            }
+            entry.note_told(&found.answer);
             Some((
                 found.partition,
                 found.standing.epoch,
@@ -448,15 +449,12 @@ impl Sessions {
                 continue;
             };
             let high_watermark = handle.0.snapshot.read().high_watermark;
-            if high_watermark > entry.told {
-                entry.told = high_watermark;
+            let reader = &handle.0.reader;
+            if high_watermark > entry.told || reader.compacted_to() > entry.told_compacted {
+                let from = entry.standing.position.next;
+                let answer = Answer::without_batches(reader, from, high_watermark);
+                entry.note_told(&answer);
                 entry.sent = true;
-                let answer = Answer::Records {
-                    from: entry.standing.position.next,
-                    high_watermark,
-                    log_start: handle.0.reader.start_offset(),
-                    batches: Vec::new(),
-                };
                 found.push((partition, epoch, answer, Vec::new()));
             }
         }
@@ -510,6 +508,21 @@ impl peer::Handler for Sessions {
             }
         }
         .boxed()
+    }
+}
+
+// === impl Entry ===
+
+impl Entry {
+    fn note_told(&mut self, answer: &Answer) {
+        if let Answer::Records {
+            high_watermark,
+            gaps,
+            ..
+        } = answer
+        {
+            (self.told, self.told_compacted) = (*high_watermark, gaps.compacted_to);
+        }
     }
 }
 

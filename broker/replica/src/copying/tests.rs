@@ -68,6 +68,7 @@ fn records(from: i64, batches: &[i64], log_start: i64) -> Answer {
         high_watermark: Offset(30),
         log_start: Offset(log_start),
         batches: batches.iter().map(|base| batch(*base)).collect(),
+        gaps: Default::default(),
     }
 }
 
@@ -102,6 +103,7 @@ fn cached_batch_does_not_keep_the_answer_that_it_came_in() {
         high_watermark: Offset(3),
         log_start: Offset(0),
         batches: vec![frame.slice(..own.len())],
+        gaps: Default::default(),
     };
     assert!(local.fetched(Epoch(0), answer, 0).0);
     assert!(frame.is_unique());
@@ -127,6 +129,7 @@ fn records_that_come_twice_are_taken_once_and_the_newer_watermark_with_them() {
         high_watermark: Offset(high_watermark),
         log_start: Offset(0),
         batches: vec![batch(0)],
+        gaps: Default::default(),
     };
     for (epoch, watermark, known) in [(0, 0, 0), (0, 3, 3), (0, 1, 3), (1, 2, 3)] {
         assert!(local.fetched(Epoch(epoch), told(watermark), 0).0);
@@ -177,6 +180,7 @@ fn batches_that_end_in_zeros_are_refused() {
             high_watermark: Offset(6),
             log_start: Offset(0),
             batches: vec![run.into()],
+            gaps: Default::default(),
         };
         assert!(!local.fetched(Epoch(0), answer, 0).0, "{sent}");
         assert_eq!(local.log().end_offset(), Offset(0));

@@ -109,6 +109,7 @@ fn batch_that_went_with_a_cut_which_found_no_room_is_taken_when_it_comes_again()
         high_watermark: Offset(1),
         log_start: Offset(0),
         batches: (0..3).map(|sequence| batch(sequence).bytes).collect(),
+        gaps: Default::default(),
     };
     assert!(local.fetched(Epoch(0), records, 0).0);
     disk.0.store(true, Ordering::Relaxed);
@@ -137,6 +138,7 @@ fn follower_asks_for_a_repair_when_damage_prevents_a_cut() {
         high_watermark: Offset(1),
         log_start: Offset(0),
         batches: (0..4).map(|sequence| batch(sequence).bytes).collect(),
+        gaps: Default::default(),
     };
     assert!(local.fetched(Epoch(0), records, 0).0);
     let segment = directory.path().join("log/00000000000000000000.log");

@@ -196,6 +196,7 @@ impl Pair {
                 high_watermark: watermark,
                 log_start: reader.start_offset(),
                 batches: Vec::new(),
+                gaps: Default::default(),
             },
             Looked::Answer(answer) => answer,
             other => panic!("{other:?}"),

@@ -1,19 +1,21 @@
 #![allow(clippy::unwrap_used)]
 
+use machine::replica::needs::Room;
 use std::path::Path;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use machine::replica::{Ack, Admission, Membership, Refusal, Rules};
+use machine::replica::{Ack, Admission, Membership, Rules};
 use model::archive::ObjectName;
 use model::batch::{Batch, Builder};
 use model::{BrokerId, Epoch, TopicId, TopicPartition};
 use uuid::Uuid;
 
+use machine::replica::producers::Producers;
+
 use super::*;
 use crate::{Answer, Opening, Timing, Watermarks};
 
-const ANYWHERE: Offset = Offset(i64::MAX);
 pub(crate) const RULES: Rules = Rules {
     in_sync_min: 1,
     lag_max_ms: 1000,
@@ -78,6 +80,7 @@ fn filled(directory: &Path, high_watermark: i64) -> Local {
             high_watermark: Offset(high_watermark),
             log_start: Offset(0),
             batches: vec![batch(offset)],
+            gaps: Default::default(),
         };
         assert!(local.fetched(Epoch(3), answer, 0).0);
     }
@@ -127,7 +130,9 @@ fn a_replica_deletes_only_committed_records_that_the_store_has() {
         let mut local = filled(directory.path(), high_watermark);
         local.set_tier(stored);
         local.sweep(0, 0, 0);
-        local.offload(Retention::NOTHING, ANYWHERE, 0).unwrap();
+        local
+            .offload(Retention::NOTHING, &local.needs(Room::Enough), 0)
+            .unwrap();
         assert_eq!(range(&local), (start, 6), "{stored:?}");
         assert_eq!(local.log_start(), Offset(0));
     }
@@ -138,7 +143,9 @@ fn a_replica_keeps_the_records_whose_release_the_store_lacks() {
     let directory = tempfile::tempdir().unwrap();
     let mut local = filled(directory.path(), 6);
     local.set_tier(waiting_from(2, tier(0, 5, 3)));
-    local.offload(Retention::NOTHING, ANYWHERE, 0).unwrap();
+    local
+        .offload(Retention::NOTHING, &local.needs(Room::Enough), 0)
+        .unwrap();
     assert_eq!(range(&local), (2, 6));
 }
 
@@ -147,7 +154,9 @@ fn records_below_the_start_of_the_tier_go_within_local_retention() {
     let directory = tempfile::tempdir().unwrap();
     let mut local = filled(directory.path(), 6);
     local.set_tier(tier(2, 5, 3));
-    local.offload(Retention::default(), ANYWHERE, 0).unwrap();
+    local
+        .offload(Retention::default(), &local.needs(Room::Enough), 0)
+        .unwrap();
     assert_eq!(range(&local), (2, 6));
 }
 
@@ -222,28 +231,6 @@ fn a_replica_that_started_over_asks_for_its_producers_until_it_has_stored_them()
 }
 
 #[test]
-fn an_emptied_leader_waits_a_while_for_the_producer_of_a_retry() {
-    let retry = Batch::parse(&batch(5)).unwrap();
-    for store_answers in [true, false] {
-        let directory = tempfile::tempdir().unwrap();
-        let mut local = follower(directory.path());
-        local.set_tier(tier(0, 6, 3));
-        local.assign(led_by(2, 4), RULES, None, 0);
-        let admit =
-            |local: &mut Local, now_ms| local.admit(retry.clone(), Ack::InSync, now_ms, 9000, 0);
-        assert_eq!(admit(&mut local, 1), Admission::Refused(Refusal::NotLeader));
-        if store_answers {
-            let mut older = Producers::default();
-            older.observe(&retry.header);
-            local.inherit(older, Offset(6));
-            assert!(matches!(admit(&mut local, 2), Admission::Duplicate(_)));
-        } else {
-            assert!(matches!(admit(&mut local, 5000), Admission::Write { .. }));
-        }
-    }
-}
-
-#[test]
 fn a_follower_forgets_the_producers_of_a_tail_that_its_leader_cannot_compare() {
     for (high_watermark, producers, lacks_below) in [(2, 0, Some(Offset(6))), (6, 6, None)] {
         let directory = tempfile::tempdir().unwrap();
@@ -254,6 +241,7 @@ fn a_follower_forgets_the_producers_of_a_tail_that_its_leader_cannot_compare() {
             high_watermark: Offset(6),
             log_start: Offset(6),
             batches: Vec::new(),
+            gaps: Default::default(),
         };
         assert!(local.fetched(Epoch(3), answer, 0).0);
         assert_eq!(range(&local), (6, 6));

@@ -82,7 +82,7 @@ fn compacted(dir: &Path, config: Config, start: i64) -> Log {
         log.append(&[many(base, 0, 1, 3)]).unwrap();
     }
     log.sync().unwrap();
-    log.compacted_to = Offset(20);
+    (log.shared().compacted_to).store(20, Ordering::Release);
     checkpoint::write_offset(&dir.join(files::COMPACTED_TO), Offset(20)).unwrap();
     log.delete_before(Offset(start)).unwrap();
     log
@@ -159,7 +159,7 @@ fn assert_continues(mut log: Log, left: &Range<i64>) {
     );
     drop(log);
     let log = reopened(&dir);
-    assert!(log.compacted_to.0 <= left.end);
+    assert!(log.compacted_to().0 <= left.end);
     assert_eq!(records(&log), expected);
     assert_eq!(log.shared().bytes.load(Ordering::Relaxed), bytes);
 }

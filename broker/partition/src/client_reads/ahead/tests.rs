@@ -177,7 +177,6 @@ fn batches_that_were_read_before_a_compaction_are_not_served() {
         keys_bytes_max: 1 << 20,
         producers: HashMap::new(),
         aborted: &|_| Ok(Vec::new()),
-        removes_markers: true,
         stop: &AtomicBool::new(false),
         pace: &|_| (),
     };

@@ -162,12 +162,11 @@ impl Draft {
         self.found.push(Found {
             partition: look.partition,
             standing: look.standing,
-            answer: Answer::Records {
-                from: look.standing.position.next,
+            answer: Answer::without_batches(
+                &look.handle.0.reader,
+                look.standing.position.next,
                 high_watermark,
-                log_start,
-                batches: Vec::new(),
-            },
+            ),
             files: Vec::new(),
         });
     }

@@ -131,6 +131,7 @@ mod tests {
                 high_watermark: Offset(lag),
                 log_start: Offset(0),
                 batches: vec![vec![0_u8; STEP_BYTES].into()],
+                gaps: Default::default(),
             };
             yielding.count(NEW, &answer, STEP_BYTES, now);
             assert_eq!(yielding.is_caught_up(NEW), lag == 0);
@@ -150,6 +151,7 @@ mod tests {
                 high_watermark: Offset(100),
                 log_start: Offset(0),
                 batches: Vec::new(),
+                gaps: Default::default(),
             };
             yielding.count(NEW, &answer, STEP_BYTES, now);
             yielding.pause(NEW, now).is_some()
