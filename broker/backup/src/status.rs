@@ -76,7 +76,15 @@ pub(crate) fn of(
         incomplete_count: seen.incomplete_count,
         backups: backups.collect(),
         tiering,
+        unmatched_excludes: schedule.map_or_else(Vec::new, |of| unmatched_excludes(image, of)),
     }
+}
+
+fn unmatched_excludes(image: &Image, schedule: &Schedule) -> Vec<String> {
+    let topics = || image.topics.values().filter(|topic| !topic.internal);
+    let patterns = schedule.exclude.iter();
+    let unmatched = patterns.filter(|pattern| !topics().any(|topic| pattern.matches(&topic.name)));
+    unmatched.map(ToString::to_string).collect()
 }
 
 /// Its problem is one that stops the uploads of all brokers.

@@ -21,6 +21,7 @@ mod member;
 mod observed;
 mod offset_store;
 mod offsets;
+mod patterns;
 mod promote;
 mod promotion;
 mod protocol;

@@ -30,6 +30,7 @@ mod foreign;
 mod grouping;
 mod links;
 mod metadata;
+mod patterns;
 mod problem;
 pub mod raw;
 mod resource;

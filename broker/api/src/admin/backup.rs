@@ -28,6 +28,9 @@ pub struct BackupStatus {
     pub backups: Vec<NamedBackup>,
     #[serde(default)]
     pub tiering: TieringStatus,
+    /// The patterns of `millrace.backup.exclude` that match no topic.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unmatched_excludes: Vec<String>,
 }
 
 /// The partitions whose older records are in the object store. Tiering works also while the backup is off.

@@ -53,6 +53,29 @@ pub fn matches_any(patterns: &[String], name: &str) -> bool {
     patterns.iter().any(|pattern| matches(pattern, name))
 }
 
+/// Each pattern that matches none of `names`.
+pub fn unmatched_patterns<'a, 'n>(
+    patterns: &'a [String],
+    names: impl Iterator<Item = &'n str> + Clone,
+) -> Vec<&'a str> {
+    let is_unmatched = |pattern: &&str| !names.clone().any(|name| matches(pattern, name));
+    let patterns = patterns.iter().map(String::as_str);
+    patterns.filter(is_unmatched).collect()
+}
+
+/// A sentence for a pattern that may be meant as a regular expression.
+#[must_use]
+pub fn pattern_advice(pattern: &str) -> Option<String> {
+    const RULE: &str = "A pattern is no regular expression";
+    if pattern.contains(['^', '$', '+', '|', '(', '[', '\\']) {
+        return Some(format!("{RULE}: * stands for any text."));
+    }
+    let meant = pattern.replace(".*", "*");
+    (meant != pattern).then(|| {
+        format!("{RULE}: * stands for any text, and a dot only for a dot. For '{pattern}', write '{meant}'.")
+    })
+}
+
 fn matches(pattern: &str, name: &str) -> bool {
     let mut parts = pattern.split('*');
     let Some(mut rest) = parts.next().and_then(|first| name.strip_prefix(first)) else {

@@ -2,9 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use api::admin::{
-    KafkaSource, LinkCredentials, LinkFinding, LinkReport, LinkSpec, MirrorWrites, matches_any,
-};
+use api::admin::{KafkaSource, LinkCredentials, LinkFinding, LinkReport, LinkSpec, MirrorWrites};
 use kafka_wire::messages::{api_versions, metadata};
 use kafka_wire::{ApiKey, Str};
 use machine::access::acl::Operation;
@@ -17,7 +15,7 @@ use super::observed::ends_failed;
 use super::reconcile::configs_failed;
 use super::registry::Registry;
 use super::topics::{self, Catalog};
-use super::{Control, acls, offsets, survey};
+use super::{Control, acls, offsets, patterns, survey};
 use crate::client::{Error, Login, Source};
 
 /// The first release of Kafka with each version of `Fetch`.
@@ -96,18 +94,7 @@ fn topics_of(
         .iter()
         .map(|(of, stop)| blocker(&format!("{:?}", stop.cause), &of.name, &stop.message));
     findings.extend(stops);
-    for pattern in &spec.topics.include {
-        if !catalog
-            .topics
-            .keys()
-            .any(|name| matches_any(std::slice::from_ref(pattern), name))
-        {
-            let message = format!(
-                "No topic of the source matches '{pattern}'. The source hides a topic from a user without the right Describe."
-            );
-            findings.push(warning("NoTopic", pattern, message));
-        }
-    }
+    findings.extend(patterns::without_topic(&spec.topics, catalog));
     let copying = mirrors
         .iter()
         .filter(|of| of.is_copying() && catalog.origin(of).is_some());

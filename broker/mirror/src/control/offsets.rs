@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use super::finding::{blocker, listed, warning};
 use super::groups::{self, Commits, Kind, SourceGroup};
 use super::member::Member;
-use super::{Control, Session, survey};
+use super::{Control, Session, patterns, survey};
 use crate::client::{Error, Source};
 
 /// As many as the source's client keeps connections to one broker.
@@ -187,9 +187,12 @@ pub(super) async fn selected(
         return Default::default();
     }
     let (mut groups, failure) = groups::list(source, brokers).await;
+    let mut findings = match failure {
+        Some(error) => vec![failed("", &error)],
+        None => patterns::without_group(filter, &groups),
+    };
     groups.retain(|group| filter.selects(&group.id));
-    let failure = failure.map(|error| failed("", &error));
-    let findings = failure.into_iter().chain(share_groups(&groups)).collect();
+    findings.extend(share_groups(&groups));
     (groups, findings)
 }
 

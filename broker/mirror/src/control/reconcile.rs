@@ -16,7 +16,7 @@ use super::finding::{blocker, listed, warning};
 use super::lag::Retention;
 use super::member::{Member, members, names};
 use super::topics::{self, Catalog, SourceTopic};
-use super::{Control, Session, link_command, survey};
+use super::{Control, Session, link_command, patterns, survey};
 use crate::client::{Error, Source};
 
 /// A topic must be missing for this long. One broker of the source may have old metadata.
@@ -121,6 +121,7 @@ impl Control {
         findings.retain(|finding| finding.is_blocking);
         let (deleted, hidden) = memory.judge_missing(source, plan.missing).await;
         findings.extend(hidden);
+        findings.extend(patterns::without_topic(&session.spec.topics, catalog));
         for (member, stop) in plan.stop.into_iter().chain(deleted) {
             tracing::warn!(link = %session.name, topic = %member.name, cause = ?stop.cause, "mirror stops: {}", stop.message);
             drop(

@@ -52,9 +52,10 @@ impl Links {
         let document = source.definitions().await?;
         let (product, all) = (look::product(&document), objects::of(document));
         let mut vhosts = objects::vhosts(&all);
+        let mut findings = finding::unmatched(&spec.vhosts, &vhosts);
         vhosts.retain(|vhost| selects(spec, vhost));
 
-        let mut findings = unusable(&all, &vhosts, source.user());
+        findings.extend(unusable(&all, &vhosts, source.user()));
         if vhosts.is_empty() {
             findings.push(blocker(
                 "NoMatch",

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt::Display;
 use std::sync::Arc;
 
-use api::admin::{LinkFinding, LinkReport, Named};
+use api::admin::{LinkFinding, LinkReport, Named, pattern_advice, unmatched_patterns};
 
 use crate::question::QueueName;
 
@@ -38,6 +38,17 @@ pub(super) fn blocker(reason: &str, subject: &str, message: impl AsRef<str>) -> 
 
 pub(super) fn unavailable(why: impl Display) -> LinkFinding {
     blocker("SourceUnavailable", "source", why.to_string())
+}
+
+/// A warning for each pattern that matches none of the source's `vhosts`.
+pub(super) fn unmatched(patterns: &[String], vhosts: &Vhosts) -> Vec<LinkFinding> {
+    let unmatched = unmatched_patterns(patterns, vhosts.iter().map(|vhost| &**vhost));
+    let finding = |pattern: &str| {
+        let advice = pattern_advice(pattern).unwrap_or_default();
+        let message = format!("no virtual host of the source matches '{pattern}'. {advice}");
+        warning("NoVhost", pattern, message.trim_end())
+    };
+    unmatched.into_iter().map(finding).collect()
 }
 
 pub(super) fn blocks(findings: &[LinkFinding]) -> bool {

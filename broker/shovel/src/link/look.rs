@@ -91,6 +91,7 @@ impl Links {
         let product = product(&document);
         let all = objects::of(document);
         let mut vhosts = objects::vhosts(&all);
+        let unmatched = super::finding::unmatched(&of.spec.vhosts, &vhosts);
         vhosts.retain(|vhost| selects(&of.spec, vhost));
         // A fail-over may have come meanwhile.
         let of = &self
@@ -112,6 +113,7 @@ impl Links {
             !of.link.is_paused && !placement::runners(&self.parts.metadata.image()).is_empty();
         let retry_ms = may_import.then_some(if is_thorough { i64::MAX } else { at_ms });
         let mut found = self.merge(all, &followed, merge, retry_ms).await?;
+        found.extend(unmatched.into_iter().map(|finding| (None, finding)));
         let sightings = self.sight(of, &source, listed, &mut found).await;
         {
             let mut observed = watch.observed.lock();

@@ -51,6 +51,8 @@ pub(super) fn judge(resources: Vec<Resource>, problems: &mut Vec<Problem>) -> Ma
         .extend(set.manifests.links_of_other_namespaces());
     let unallowed = set.manifests.links_without_addresses();
     set.manifests.doubtful.extend(unallowed);
+    let patterns = set.manifests.doubtful_patterns();
+    set.manifests.doubtful.extend(patterns);
     set.manifests.doubtful.extend(foreign);
     problems.append(&mut set.problems);
     set.manifests

@@ -41,6 +41,11 @@ fn summary(status: &BackupStatus) -> Table<2> {
     let behind = (behind > 0).then(|| format!("{}: {names}", counted(behind, "log")));
     let incomplete = (incomplete > 0).then(|| counted(incomplete, "log"));
     row("problem", status.problem.clone());
+    for pattern in &status.unmatched_excludes {
+        let advice = api::admin::pattern_advice(pattern).unwrap_or_default();
+        let warning = format!("No topic matches the excluded pattern '{pattern}'. {advice}");
+        row("warning", Some(warning));
+    }
     row("store", status.store.clone());
     row("timeline", status.timeline.clone());
     row("interval", length(status.interval_ms));
