@@ -187,6 +187,7 @@ impl Assembly {
             Ok(text) => {
                 self.output.manifests.push_str(&text);
                 self.output.resources += 1;
+                self.output.objects.insert(source.name.clone());
             }
             Err(reason) => {
                 let all = 0..draft.bindings.len();

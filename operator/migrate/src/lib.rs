@@ -62,6 +62,8 @@ pub struct Output {
     /// YAML documents, sorted by cluster, kind, virtual host and name.
     pub manifests: String,
     pub resources: usize,
+    /// The names that the brokers have for the objects of those resources.
+    pub objects: std::collections::BTreeSet<String>,
     pub remarks: Vec<Remark>,
 }
 

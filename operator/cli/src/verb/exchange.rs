@@ -75,10 +75,10 @@ pub(crate) async fn run(args: Args) -> Result<()> {
     let (admin, format, vhost) = (args.target.admin()?, args.target.output, args.vhost);
     match args.verb {
         Verb::List if format == Format::Yaml => {
-            export::manifests(&admin, Kind::Exchange, Some(&vhost), None).await
+            export::manifests(&admin, Kind::Exchange, Some(&vhost), false).await
         }
         Verb::Show { name } if format == Format::Yaml => {
-            export::manifests(&admin, Kind::Exchange, Some(&vhost), Some(&name)).await
+            export::manifest(&admin, Kind::Exchange, &vhost, &name).await
         }
         Verb::List => show(format, &admin.exchanges(&vhost).await?, |all| summary(all)),
         Verb::Show { name } => {

@@ -59,16 +59,13 @@ pub(crate) async fn run(args: Args) -> Result<()> {
     migration::print(&output)
 }
 
-/// `-o yaml` of `list` and `show`: the manifests of one kind, or that of the object `name`.
+/// `-o yaml` of `list`: the manifests of one kind. A comment names each row of the table that has no manifest.
 pub(super) async fn manifests(
     admin: &Admin,
     kind: Kind,
     vhost: Option<&str>,
-    name: Option<&str>,
+    has_internal: bool,
 ) -> Result<()> {
-    if let Some(name) = name {
-        return manifest(admin, kind, vhost.unwrap_or("/"), name).await;
-    }
     let options = Options {
         cluster: cluster_or(CLUSTER_DEFAULT),
         namespace: None,
@@ -80,10 +77,31 @@ pub(super) async fn manifests(
     let snapshot = Snapshot::read(admin, &options).await?;
     let output = export::export(&snapshot, &options, &Brokers::new()?)?;
     migration::report(&output, false)?;
+    for name in rows(&snapshot, kind, has_internal) {
+        if !output.objects.contains(name) {
+            let name = api::escape::line(name);
+            print(&format!("# '{name}' has no manifest; -o json shows it\n"))?;
+        }
+    }
     print(&output.manifests)
 }
 
-async fn manifest(admin: &Admin, kind: Kind, vhost: &str, name: &str) -> Result<()> {
+/// The names in the table of `list`.
+fn rows(snapshot: &Snapshot, kind: Kind, has_internal: bool) -> Vec<&String> {
+    match kind {
+        Kind::Topic => {
+            let topics = snapshot.topics.iter();
+            let listed = topics.filter(|topic| has_internal || !topic.internal);
+            listed.map(|topic| &topic.name).collect()
+        }
+        Kind::Queue => snapshot.queues.iter().map(|of| &of.name).collect(),
+        Kind::Exchange => snapshot.exchanges.iter().map(|of| &of.name).collect(),
+        Kind::Group => snapshot.groups.iter().map(|of| &of.summary.id).collect(),
+    }
+}
+
+/// `-o yaml` of `show`.
+pub(super) async fn manifest(admin: &Admin, kind: Kind, vhost: &str, name: &str) -> Result<()> {
     let (brokers, cluster) = (Brokers::new()?, cluster_or(CLUSTER_DEFAULT));
     let one = |object: Exported<'_>| export::one(object, &cluster, &brokers);
     let text = match kind {

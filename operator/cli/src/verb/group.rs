@@ -74,9 +74,9 @@ pub(crate) async fn run(args: Args) -> Result<()> {
     let admin = args.target.admin()?;
     let format = args.target.output;
     match args.verb {
-        Verb::List if format == Format::Yaml => manifests(&admin, Kind::Group, None, None).await,
+        Verb::List if format == Format::Yaml => manifests(&admin, Kind::Group, None, false).await,
         Verb::Show { group } if format == Format::Yaml => {
-            manifests(&admin, Kind::Group, None, Some(&group)).await
+            super::export::manifest(&admin, Kind::Group, "/", &group).await
         }
         Verb::List => list(&admin, format).await,
         Verb::Show { group } => describe(format, &admin.group(&group).await?),

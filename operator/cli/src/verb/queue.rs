@@ -177,10 +177,10 @@ pub(crate) async fn run(args: Args) -> Result<()> {
             rebalance::run(&target.admin()?, format, Duration::from_secs(timeout)).await
         }
         Verb::List if format == Format::Yaml => {
-            export::manifests(&target.admin()?, Queues, Some(&vhost), None).await
+            export::manifests(&target.admin()?, Queues, Some(&vhost), false).await
         }
         Verb::Show(description::Args { name, .. }) if format == Format::Yaml => {
-            export::manifests(&target.admin()?, Queues, Some(&vhost), Some(&name)).await
+            export::manifest(&target.admin()?, Queues, &vhost, &name).await
         }
         Verb::List => show(format, &target.admin()?.queues(&vhost).await?, |all| {
             summary(all)

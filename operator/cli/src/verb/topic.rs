@@ -81,11 +81,11 @@ pub(crate) async fn run(args: Args) -> Result<()> {
     let admin = args.target.admin()?;
     let format = args.target.output;
     match args.verb {
-        Verb::List { .. } if format == Format::Yaml => {
-            export::manifests(&admin, Kind::Topic, None, None).await
+        Verb::List { internal } if format == Format::Yaml => {
+            export::manifests(&admin, Kind::Topic, None, internal).await
         }
         Verb::Show { name } if format == Format::Yaml => {
-            export::manifests(&admin, Kind::Topic, None, Some(&name)).await
+            export::manifest(&admin, Kind::Topic, "/", &name).await
         }
         Verb::List { internal } => {
             let mut topics = admin.topics().await?;

@@ -1,18 +1,49 @@
 //! `millrace dlq list` without a name: the topics and the queues that hold dead letters.
 
 use anyhow::Result;
-use api::admin::{DeadLetterQueue, DeadLetterTopic, ErrorCode};
+use api::admin::{DeadLetterCount, DeadLetterQueue, DeadLetterTopic, ErrorCode};
 use api::client::Admin;
 use serde::Serialize;
 
 use super::Args;
 use crate::output::{Format, Table, duration, known, note, show};
 
+/// A topic and a queue have the same fields, so a program that knows only one of them finds its own in each row.
 #[derive(Serialize)]
-#[serde(untagged)]
-enum Store {
-    Topic(DeadLetterTopic),
-    Queue(DeadLetterQueue),
+struct Store {
+    name: String,
+    kind: &'static str,
+    topic: Option<String>,
+    group: Option<String>,
+    queue: Option<String>,
+    vhost: Option<String>,
+    count: Option<DeadLetterCount>,
+}
+
+impl Store {
+    fn of_topic(one: DeadLetterTopic) -> Self {
+        Self {
+            name: one.topic.clone(),
+            kind: "topic",
+            topic: Some(one.topic),
+            group: one.group,
+            queue: None,
+            vhost: None,
+            count: one.count,
+        }
+    }
+
+    fn of_queue(one: DeadLetterQueue) -> Self {
+        Self {
+            name: one.queue.clone(),
+            kind: "queue",
+            topic: None,
+            group: None,
+            queue: Some(one.queue),
+            vhost: Some(one.vhost),
+            count: one.count,
+        }
+    }
 }
 
 pub(super) async fn list(admin: &Admin, format: Format, args: &Args) -> Result<()> {
@@ -23,11 +54,10 @@ pub(super) async fn list(admin: &Admin, format: Format, args: &Args) -> Result<(
                 .dead_letter_topics()
                 .await?
                 .into_iter()
-                .map(Store::Topic),
+                .map(Store::of_topic),
         );
     }
-    // Scripts read a list of topics.
-    if !args.topic && (only_queues || format == Format::Table) {
+    if !args.topic {
         match admin.dead_letter_queues().await {
             Err(error)
                 if !only_queues
@@ -44,7 +74,7 @@ pub(super) async fn list(admin: &Admin, format: Format, args: &Args) -> Result<(
                 let is_wanted = |one: &DeadLetterQueue| {
                     args.vhost.as_ref().is_none_or(|vhost| *vhost == one.vhost)
                 };
-                stores.extend(queues?.into_iter().filter(is_wanted).map(Store::Queue));
+                stores.extend(queues?.into_iter().filter(is_wanted).map(Store::of_queue));
             }
         }
     }
@@ -54,18 +84,14 @@ pub(super) async fn list(admin: &Admin, format: Format, args: &Args) -> Result<(
 fn table(stores: &[Store]) -> Table<6> {
     let mut table = Table::new(["NAME", "GROUP", "LETTERS", "OLDEST", "KIND", "VHOST"]);
     for store in stores {
-        let (name, group, count, kind, vhost) = match store {
-            Store::Topic(one) => (&one.topic, one.group.as_ref(), one.count, "topic", None),
-            Store::Queue(one) => (&one.queue, None, one.count, "queue", Some(&one.vhost)),
-        };
-        let oldest = count.and_then(|count| count.oldest_seconds);
+        let oldest = store.count.and_then(|count| count.oldest_seconds);
         table.row([
-            name.clone(),
-            known(group),
-            known(count.map(|count| count.records)),
+            store.name.clone(),
+            known(store.group.as_ref()),
+            known(store.count.map(|count| count.records)),
             known(oldest.map(|seconds| duration(seconds as i64))),
-            kind.to_owned(),
-            known(vhost),
+            store.kind.to_owned(),
+            known(store.vhost.as_ref()),
         ]);
     }
     table
