@@ -87,6 +87,20 @@ class Kafka(unittest.TestCase):
         self.assertEqual(reasons(name, [at(6), at(7), at(None), at(1, b"other")]), ["stale-version", None, "stale-version", None])
         self.assertEqual([record.headers()[0][1] for record in read(name, 4)], [b"5", b"7", b"7", b"1"])
 
+    def test_only_a_committed_transaction_raises_the_version_of_a_key(self):
+        name = topic("decided", {"cleanup.policy": "compact", "millrace.key.version.header": "v"})
+        plain, transactional = producer(), producer(transactional_id=name)
+        transactional.init_transactions()
+        for key, end, expected in [(b"a", transactional.abort_transaction, None), (b"b", transactional.commit_transaction, KafkaError.INVALID_RECORD)]:
+            at = {version: {"key": key, "value": b"state", "headers": {"v": str(version)}} for version in (7, 8, 9)}
+            self.assertEqual(produce(plain, name, [at[7]]), [None])
+            transactional.begin_transaction()
+            self.assertEqual(produce(transactional, name, [at[9]]), [None])
+            errors = []
+            plain.produce(name, **at[8], on_delivery=lambda error, _, errors=errors: errors.append(error and error.code()))
+            end()
+            self.assertEqual((plain.flush(cluster.DEADLINE_S), errors), (0, [expected]))
+
 
 class Uncheckable(unittest.TestCase):
     def test_a_check_and_a_pattern_that_it_cannot_run_are_refused_whichever_comes_second(self):

@@ -140,7 +140,8 @@ impl Table {
         let (mut faults, mut verdict) = (Vec::new(), Verdict::Passes);
         for (index, &(key, version)) in (0..).zip(&offered.0) {
             let own = self.undecided_of(key).find(|(id, _)| is_own(*id));
-            let own = earlier.get(&key).copied().or(own.map(|(_, of)| of.version));
+            let own = own.map(|(_, of)| of.version);
+            let own = earlier.get(&key).copied().or(own);
             let highest = self.undecided_of(key).map(|(_, of)| of.version).max();
             let reason = match own.or_else(|| self.committed.get(&key).copied()) {
                 Some(held) if version < held && (own.is_some() || is_committed_sure) => format!(
