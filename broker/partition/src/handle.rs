@@ -136,6 +136,7 @@ pub(super) struct Shared {
     /// The start that guarded retention would have left at the last sweep.
     pub retention_due: AtomicI64,
     pub compaction_due: parking_lot::Mutex<Option<CompactionDue>>,
+    pub feeds: parking_lot::Mutex<crate::feeds::Feeds>,
     pub pins: Pins,
     /// The driver stores it before it deletes records by it.
     pub tier: ArcSwapOption<Tier>,

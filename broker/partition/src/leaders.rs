@@ -74,7 +74,13 @@ pub struct Ends {
 
 /// Cheap to clone.
 #[derive(Clone)]
-pub struct Leaders(Arc<Inner>);
+pub struct Leaders(Arc<Inner>, Reading);
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Reading {
+    Plain,
+    Feed,
+}
 
 struct Inner {
     metadata: metadata::Handle,
@@ -96,14 +102,23 @@ impl Leaders {
             metadata.watch(),
             mesh.alive(),
         ));
-        Self(Arc::new(Inner {
-            metadata,
-            mesh,
-            server,
-            waits,
-            producer_ids: ProducerIds::default(),
-            store_failures: StoreFailures::default(),
-        }))
+        Self(
+            Arc::new(Inner {
+                metadata,
+                mesh,
+                server,
+                waits,
+                producer_ids: ProducerIds::default(),
+                store_failures: StoreFailures::default(),
+            }),
+            Reading::Plain,
+        )
+    }
+
+    /// For a topic-fed queue. Retention waits for its reads, unless the disk is tight.
+    #[must_use]
+    pub fn for_feed(&self) -> Self {
+        Self(self.0.clone(), Reading::Feed)
     }
 
     /// Appends a batch of an idempotent producer and waits until every in-sync replica has it. Goes on trying
@@ -183,7 +198,11 @@ impl Leaders {
         bytes_max: usize,
     ) -> Result<(Offset, Vec<Bytes>), Gone> {
         loop {
-            let question = Question::Read { from, bytes_max };
+            let question = Question::Read {
+                from,
+                bytes_max,
+                is_feed: self.1 == Reading::Feed,
+            };
             match self.ask(partition, question).await? {
                 Answer::Read(batches) => return Ok((from, batches)),
                 Answer::Ends(ends) => from = from.min(ends.end).max(ends.start),

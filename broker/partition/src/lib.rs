@@ -23,6 +23,7 @@ mod config;
 mod deflate;
 mod driver;
 mod early;
+mod feeds;
 mod handle;
 mod inflate;
 mod inspect;

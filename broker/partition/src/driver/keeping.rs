@@ -7,6 +7,7 @@ use machine::replica::needs::{Cleaning, Need, Needs};
 use model::Offset;
 
 use super::{Context, hosted::Hosted};
+use crate::clock;
 
 /// From this level on, every follower copies the log again if it has missed a tombstone or a marker.
 const COPY_AGAIN_LEVEL: Level = Level(11);
@@ -47,6 +48,10 @@ impl Hosted {
         let waiting = tier
             .filter(|tier| tier.needed_from() < tier.end() && self.settings().copies_to_store());
         own.with(Need::Backup, self.unbacked_from())
+            .with(
+                Need::FedQueue,
+                self.shared.feeds.lock().first_read(clock::wall_ms()),
+            )
             .with(Need::Upload, self.shared.pins.first_read())
             .with(
                 Need::TieredDelayedRecord,

@@ -91,6 +91,7 @@ impl Hosted {
             suspected: AtomicBool::new(false),
             retention_due: 0.into(),
             compaction_due: parking_lot::Mutex::default(),
+            feeds: parking_lot::Mutex::default(),
             pins: Pins::default(),
             tier: Default::default(),
             upload_due: 0.into(),

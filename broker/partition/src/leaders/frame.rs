@@ -14,6 +14,8 @@ pub(super) enum Question {
     Read {
         from: Offset,
         bytes_max: usize,
+        /// A topic-fed queue reads. An older release ignores this.
+        is_feed: bool,
     },
     Ends,
     /// Milliseconds since 1970.
@@ -104,10 +106,15 @@ impl Question {
                 out.put_u8(APPEND);
                 out.put_slice(batch);
             }
-            Self::Read { from, bytes_max } => {
+            Self::Read {
+                from,
+                bytes_max,
+                is_feed,
+            } => {
                 out.put_u8(READ);
                 out.put_i64(from.0);
                 out.put_u32(u32::try_from(*bytes_max).unwrap_or(u32::MAX));
+                out.extend(is_feed.then_some(1));
             }
             Self::Ends => out.put_u8(ENDS),
             Self::Written => out.put_u8(WRITTEN),
@@ -146,6 +153,7 @@ impl Question {
             READ => Self::Read {
                 from: Offset(input.try_get_i64()?),
                 bytes_max: usize::try_from(input.try_get_u32()?).unwrap_or(usize::MAX),
+                is_feed: input.has_remaining(),
             },
             ENDS => Self::Ends,
             WRITTEN => Self::Written,

@@ -92,7 +92,16 @@ impl Server {
                 Some(_) => Answer::Found(replica.status().log_end),
                 None => Answer::Again,
             },
-            Question::Read { from, bytes_max } => self.read(replica, from, bytes_max).await,
+            Question::Read {
+                from,
+                bytes_max,
+                is_feed,
+            } => {
+                if is_feed {
+                    replica.0.feeds.lock().note(from, crate::clock::wall_ms());
+                }
+                self.read(replica, from, bytes_max).await
+            }
             Question::Ends => match ends(&replica) {
                 Some(ends) => Answer::Ends(ends),
                 None => Answer::Again,

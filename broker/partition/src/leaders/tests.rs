@@ -24,6 +24,12 @@ fn what_brokers_ask_and_answer_survives_the_way() {
         Question::Read {
             from: Offset(5),
             bytes_max: 1 << 20,
+            is_feed: false,
+        },
+        Question::Read {
+            from: Offset(5),
+            bytes_max: 1,
+            is_feed: true,
         },
         Question::Ends,
         Question::Time(-1),

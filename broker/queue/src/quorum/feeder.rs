@@ -132,7 +132,7 @@ impl Feeder {
     async fn feed(&mut self) -> Result<Infallible, Changed> {
         let fill = self.fill()?;
         let streams = self.links.streams().ok_or(Changed)?;
-        let leaders = streams.leaders().clone();
+        let leaders = streams.leaders().for_feed();
         let (topic, partitions) = self.topic(&fill).await?;
         let begins = self.begin(&leaders, &fill, topic, partitions).await?;
         let offsets: Vec<Offset> = begins.iter().map(|begin| Offset(*begin)).collect();

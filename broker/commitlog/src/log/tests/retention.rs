@@ -3,6 +3,26 @@
 use super::*;
 
 #[test]
+fn timestamp_in_the_future_delays_retention_and_not_local_retention() {
+    let dir = tempfile::tempdir().unwrap();
+    let now_ms = i64::try_from(std::time::UNIX_EPOCH.elapsed().unwrap().as_millis()).unwrap();
+    let (day_ms, end) = (86_400_000, Offset(1));
+    let config = Config {
+        retention_ms: Some(day_ms),
+        ..small()
+    };
+    let mut log = open(dir.path(), config);
+    log.append(&[one(0, 0, now_ms + 365 * day_ms)]).unwrap();
+    let (limits, later_ms) = (log.retention(), now_ms + 2 * day_ms);
+    assert!(!log.roll_if_due(now_ms).unwrap());
+    log.roll_if_beyond(limits, later_ms).unwrap();
+    assert_eq!(log.active_base(), end);
+    assert_eq!(log.apply_retention(later_ms, end).unwrap(), None);
+    assert_eq!(log.retain(limits, now_ms, end).unwrap(), None);
+    assert_eq!(log.retain(limits, later_ms, end).unwrap(), Some(end));
+}
+
+#[test]
 fn old_segments_go_by_time_even_without_traffic() {
     let dir = tempfile::tempdir().unwrap();
     let config = Config {
