@@ -6,6 +6,8 @@ use std::sync::Arc;
 
 use uuid::Uuid;
 
+const MISSING: &str = "missing";
+
 /// One sentence with the cause and the fix. It never contains a credential.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{text}")]
@@ -22,7 +24,7 @@ impl Error {
     }
 
     pub(crate) fn missing(object: &dyn Display) -> Self {
-        Self::of_object(object, "missing")
+        Self::of_object(object, MISSING)
     }
 
     /// `how` says what is wrong with the object.
@@ -43,6 +45,11 @@ impl Error {
     /// Whether an object is missing or damaged. Another try will not help then.
     pub fn is_damage(&self) -> bool {
         self.damage.is_some()
+    }
+
+    /// Whether an object is missing. Every object is while the folder of a store is not mounted.
+    pub fn is_missing(&self) -> bool {
+        self.is_damage() && self.finding().starts_with(MISSING)
     }
 
     /// The path of the missing or damaged object, below the store's URL.

@@ -169,7 +169,7 @@ impl Local {
     fn is_plain(&self) -> bool {
         !self.holding.is_on()
             && !self.aborted.reaches(Offset(0))
-            && self.lacks_producers().is_none()
+            && self.uncounted_below().is_none()
             && self.machine.producers().len() <= PRODUCERS_MAX
     }
 }

@@ -216,6 +216,17 @@ impl World {
         }
     }
 
+    /// An idempotent producer with the newest id, which sends one batch. Returns its index.
+    pub(crate) fn add_producer(&mut self, partition: TopicPartition) -> usize {
+        let mut producer = Producer::new(partition, Ack::InSync, true);
+        producer.batch_at(1);
+        self.producers.push(producer);
+        self.client_busy_until.push(0);
+        let index = self.producers.len() - 1;
+        self.later(0, Event::Producer(index));
+        index
+    }
+
     pub(crate) fn has_answered_producers(&self) -> bool {
         self.producers.iter().all(Producer::is_answered)
     }
@@ -471,8 +482,6 @@ fn read(
     let runs = reader
         .read_until(from, hosted.shown.high_watermark, 4_000)
         .ok()?;
-    let batches = runs
-        .into_iter()
-        .flat_map(|run| batch::split(run).unwrap());
+    let batches = runs.into_iter().flat_map(|run| batch::split(run).unwrap());
     Some(Ok(batches.collect()))
 }

@@ -87,7 +87,8 @@ impl World {
         };
         match hosted.compacting.take() {
             None => {
-                let task = hosted.local.begin_compaction(now_ms, now_ms)?;
+                let needs = hosted.local.needs(self.plan.cleaner_room);
+                let task = hosted.local.begin_compaction_for(needs, now_ms, now_ms)?;
                 hosted.compacting = task.map(|task| Compacting::Begun(Box::new(task)));
                 if hosted.compacting.is_some() {
                     self.check_outcomes(n, partition);

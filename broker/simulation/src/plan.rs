@@ -1,6 +1,7 @@
 //! What a seed decides before anything happens: the cluster, its promise, and how rough it gets.
 
 use machine::metadata::feature::Levels;
+use machine::replica::needs::Room;
 
 use crate::dice::Dice;
 
@@ -52,6 +53,8 @@ pub(crate) struct Plan {
     pub(crate) reassigns: bool,
     /// The topic is compacted, and no record is deleted by offset.
     pub(crate) compacts: bool,
+    /// Without room, a cleaner keeps no tombstone or marker for a replica that is behind.
+    pub(crate) cleaner_room: Room,
     /// Brokers stay away for longer than every retention. The faults go on for longer then.
     pub(crate) has_absences: bool,
     /// The topic is tiered. That needs level 10 and no compaction.
@@ -87,6 +90,11 @@ impl Plan {
             nodes,
             calm_ms,
             has_absences,
+            cleaner_room: if seed % 11 < 3 {
+                Room::Exhausted
+            } else {
+                Room::Enough
+            },
             partitions: if dice.chance(300) { 2 } else { 1 },
             promise,
             in_sync_min,

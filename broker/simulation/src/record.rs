@@ -44,18 +44,20 @@ fn short_lived(value: Value) -> Option<u64> {
 
 /// No two producers share a key.
 pub(crate) fn key_of(record: Value) -> Value {
-    let key = short_lived(record).map_or(number_of(record) % LASTING_KEYS, |place| {
-        LASTING_KEYS + place / RECORDS_PER_SHORT_KEY
-    });
+    let key = match short_lived(record) {
+        Some(place) => LASTING_KEYS + place / RECORDS_PER_SHORT_KEY,
+        None => number_of(record) % LASTING_KEYS,
+    };
     value(producer_of(record), key)
 }
 
 /// Most short-lived keys end with a tombstone. No later record hides a value of theirs that comes back.
 pub(crate) fn is_tombstone(value: Value) -> bool {
-    short_lived(value).map_or(number_of(value) % 29 == 28, |place| {
-        let (key, record) = (place / RECORDS_PER_SHORT_KEY, place % RECORDS_PER_SHORT_KEY);
-        record + 1 == RECORDS_PER_SHORT_KEY && key % 8 != 7
-    })
+    let Some(place) = short_lived(value) else {
+        return number_of(value) % 29 == 28;
+    };
+    let (key, record) = (place / RECORDS_PER_SHORT_KEY, place % RECORDS_PER_SHORT_KEY);
+    record + 1 == RECORDS_PER_SHORT_KEY && key % 8 != 7
 }
 
 /// Appends the record `value`. Its body has `size` bytes, unless it is a tombstone.

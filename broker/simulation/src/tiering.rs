@@ -5,7 +5,7 @@
 use commitlog::Retention;
 use machine::metadata::archive::{Publication, Request};
 use machine::metadata::command::Command;
-use machine::metadata::tier::{Change, Step, Tier};
+use machine::metadata::tier::{Change, PRODUCERS_LEVEL, Step, Tier};
 use machine::replica::needs::Room;
 use machine::replica::producers::Producers;
 use model::archive::LogKey;
@@ -44,6 +44,7 @@ impl World {
             return;
         }
         self.load(n, partition, now_ms);
+        self.bound_producers(n, partition);
         if self.now_us >= self.plan.uploads_ms * 1000 {
             return;
         }
@@ -102,6 +103,17 @@ impl World {
             self.count("refill");
             self.act(n, partition, effects);
             self.look_everywhere(n, partition);
+        }
+    }
+
+    fn bound_producers(&mut self, n: NodeId, partition: TopicPartition) {
+        let image = self.image_of(n);
+        let known = image.archive.tiered_producers.get(&partition).copied();
+        let has_level = image.level >= PRODUCERS_LEVEL;
+        let local = &mut self.nodes[n].hosted.get_mut(&partition).unwrap().local;
+        local.set_tiered_producers(known);
+        if let Some(bound) = local.next_tiered_producers().filter(|_| has_level) {
+            self.change_tier(n, partition, vec![Step::Producers(bound)]);
         }
     }
 

@@ -58,8 +58,21 @@ impl World {
         }
     }
 
+    /// A new producer does not wait for the store, unless the leader needs a refill or the metadata have no bound.
     fn write_during_outage(&mut self, partition: TopicPartition) {
-        // NEWCOMER
-        let _unused = partition;
+        let archive = &self.quorum.image().archive;
+        let (tier, bound) = (
+            archive.tier(partition),
+            archive.tiered_producers.get(&partition),
+        );
+        let is_served = tier.zip(bound).is_some_and(|(tier, bound)| {
+            tier.needed_from() == tier.end() && bound.end >= tier.end()
+        });
+        if is_served {
+            self.count("new producer during an outage");
+            let index = self.add_producer(partition);
+            let is_answered = |world: &Self| world.producers[index].is_answered();
+            self.wait_until("a new producer is not answered", is_answered);
+        }
     }
 }

@@ -265,13 +265,17 @@ impl World {
 
     /// Lets time pass until the cluster is whole and `is_reached` holds.
     pub(crate) fn heal_until(&mut self, is_reached: impl Fn(&Self) -> bool) {
+        self.wait_until("not whole again", |world| {
+            !world.has_mirror() && world.is_whole() && is_reached(world)
+        });
+    }
+
+    pub(crate) fn wait_until(&mut self, failure: &str, is_reached: impl Fn(&Self) -> bool) {
         let deadline = self.now_us + HEAL_MAX_MS * 1000;
-        while self.ledger.violation().is_none()
-            && (self.has_mirror() || !self.is_whole() || !is_reached(self))
-        {
+        while self.ledger.violation().is_none() && !is_reached(self) {
             if self.now_us >= deadline {
                 let image = format!("{:?}", self.quorum.image().topics);
-                let how = format!("[I15] not whole again after {HEAL_MAX_MS} ms: {image}");
+                let how = format!("[I15] {failure} after {HEAL_MAX_MS} ms: {image}");
                 return self.ledger.broken(how);
             }
             self.pass_until(self.now_us + LOOK_EVERY_US);

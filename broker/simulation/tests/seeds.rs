@@ -101,6 +101,7 @@ fn no_seed_breaks_a_promise() {
         "refill",
         "store outage",
         "late retry",
+        "new producer during an outage",
         "local deletion",
         "trim",
         "tiered records not copied",

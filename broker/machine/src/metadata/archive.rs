@@ -32,6 +32,15 @@ pub struct Archive {
     /// The start of each tiered partition. See [`Self::tier`].
     #[serde(default, with = "super::image::pairs")]
     pub tiers: OrdMap<TopicPartition, Offset>,
+    #[serde(
+        default,
+        with = "super::image::pairs",
+        skip_serializing_if = "OrdMap::is_empty"
+    )]
+    pub tiered_producers: OrdMap<TopicPartition, tier::TieredProducers>,
+    /// Brokers hand out no lower producer id, so that a new producer exceeds every bound in `tiered_producers`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub new_producers_from: Option<i64>,
     /// The latest claim to the timeline. It is logged before it is written to the store.
     #[serde(default)]
     pub claim: Option<Claim>,
@@ -123,6 +132,18 @@ pub struct Publication {
     pub manifest: ManifestRef,
     /// The earliest deadline of the new objects.
     pub deadline_ms: i64,
+}
+
+impl Request {
+    pub(super) fn level(&self) -> Level {
+        match self {
+            Self::Tier { changes } => changes
+                .iter()
+                .map(tier::Change::level)
+                .fold(LEVEL, Ord::max),
+            _ => LEVEL,
+        }
+    }
 }
 
 impl Archive {

@@ -9,9 +9,12 @@ use serde::{Deserialize, Serialize};
 
 use super::archive::Archive;
 use super::command::Refusal;
+use super::feature::Level;
 use super::image::{ConfigResource, Image, Topic};
 use super::partition;
 
+/// The level of [`Step::Producers`].
+pub const PRODUCERS_LEVEL: Level = Level(11);
 pub(super) const ENABLE: &str = "remote.storage.enable";
 pub(super) const DELETE_ON_DISABLE: &str = "remote.log.delete.on.disable";
 const CLEANUP_POLICY: &str = "cleanup.policy";
@@ -23,6 +26,14 @@ pub struct Tier {
     pub start: Offset,
     /// `None` while the store has no record from `start` on.
     pub manifest: Option<ManifestRef>,
+}
+
+/// A bound of the producer ids in a partition's slabs. A leader that cannot read them still takes the batches of newer producers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TieredProducers {
+    /// The bound holds for the records below this offset.
+    pub end: Offset,
+    pub ids_below: i64,
 }
 
 /// A request of a partition's leader. A change by a former leader is skipped.
@@ -42,9 +53,28 @@ pub enum Step {
         matching: Option<ObjectName>,
     },
     /// Deletes the records below `start`.
-    Trim { start: Offset },
+    Trim {
+        start: Offset,
+    },
     /// Gives up the records that are only in the store.
     End,
+    Producers(TieredProducers),
+}
+
+impl TieredProducers {
+    /// Whether no record below `end` is of this producer.
+    pub fn excludes(&self, producer_id: i64, end: Offset) -> bool {
+        end <= self.end && producer_id >= self.ids_below
+    }
+}
+
+impl Change {
+    pub(super) fn level(&self) -> Level {
+        match self.step {
+            Step::Producers(_) => PRODUCERS_LEVEL,
+            Step::Begin { .. } | Step::Trim { .. } | Step::End => super::archive::LEVEL,
+        }
+    }
 }
 
 impl Tier {
@@ -165,6 +195,7 @@ pub(super) fn topic_gone(archive: &mut Archive, topic: &Topic) {
         let topic = topic.id;
         let at = TopicPartition { topic, partition };
         archive.tiers.remove(&at);
+        archive.tiered_producers.remove(&at);
         archive.manifests.remove(&LogKey::Partition(at));
     }
 }
@@ -195,7 +226,15 @@ pub(super) fn carry_out(image: &mut Image, change: Change) {
         }
         (Step::End, Some(_)) => {
             archive.tiers.remove(&at);
+            archive.tiered_producers.remove(&at);
             archive.manifests.remove(&log);
+        }
+        (Step::Producers(bound), Some(_)) => {
+            archive.tiered_producers.insert(at, bound);
+            // No new block exceeds an id that this cluster has not handed out.
+            if bound.ids_below <= image.next_producer_id {
+                archive.new_producers_from = archive.new_producers_from.max(Some(bound.ids_below));
+            }
         }
         _ => {}
     }

@@ -5,10 +5,6 @@ use model::{Epoch, Offset, batch::Header};
 use super::transactions::{OPEN_MAX, Verification, Writer};
 use super::{Ack, Replica, Token, missed::KEPT_MS, producers::Known};
 
-/// How long after its election a leader waits for the producers of tiered records. An outage of the object store must
-/// not stop the clients for longer.
-const PRODUCERS_WAIT_MS: i64 = 5000;
-
 /// What becomes of a batch.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Admission {
@@ -253,12 +249,16 @@ impl Replica {
         Admission::Refused(why)
     }
 
-    /// Whether a leader that lacks older producers should have this batch sent again: it may be the retry of one of them.
-    pub fn awaits_producer(&self, header: &Header, now_ms: i64) -> bool {
-        let elected_ms = self.leading.as_ref().map(|leading| leading.elected_ms);
-        elected_ms.is_some_and(|at| now_ms < at.saturating_add(PRODUCERS_WAIT_MS))
-            && !header.is_control()
-            && matches!(self.producers.check(header), Ok(Known::First))
+    /// Whether this batch may repeat one from before the offset at which the leader began to count its producers.
+    ///
+    /// That part of the log has only decided transactions. With version 2, their coordinator has fenced their epochs.
+    pub fn may_repeat_uncounted(&self, header: &Header, writer: Writer) -> bool {
+        let is_checked = match writer {
+            Writer::Owner | Writer::OwnMarker(_) | Writer::Marker(_) => false,
+            Writer::Opening(Verification::Added) => false,
+            Writer::Client | Writer::Opening(_) => header.is_idempotent(),
+        };
+        is_checked && !self.is_mirror() && self.producers.may_precede_known(header)
     }
 
     /// A mirror may know a producer of its source under the id of this batch.

@@ -141,6 +141,20 @@ impl Producers {
         }
     }
 
+    /// Whether a log can have this batch before all that is known of its producer. Epochs never fall along a log.
+    pub(super) fn may_precede_known(&self, header: &Header) -> bool {
+        self.by_id.get(&header.producer_id).is_none_or(|producer| {
+            let given = Lost::from(header);
+            let is_older = |oldest: &Seen| {
+                let sequence = oldest.first_sequence;
+                given.is_before(&Lost { sequence, ..given })
+            };
+            header.producer_epoch == producer.epoch
+                && producer.batches.len() < BATCHES_KEPT
+                && producer.batches.front().is_none_or(is_older)
+        })
+    }
+
     /// Whether this batch leaves out sequences of a producer that has written nothing from `since` on.
     pub(super) fn resumes_behind_gap(&self, header: &Header, since: Offset) -> bool {
         let given = Lost::from(header);
@@ -286,18 +300,15 @@ impl Producers {
         });
     }
 
-    /// Adds the producers of `older` that have no batch from `below` on. No open transaction is added.
+    /// Adds the producers of `older`, with their batches that begin below `below`. No open transaction is added.
     pub fn inherit(&mut self, older: Self, below: Offset) {
         let mut missing: Vec<_> = older.by_id.into_iter().collect();
         missing.retain_mut(|(id, older)| {
-            let is_below = older.end() < Some(below);
+            older.batches.retain(|seen| seen.placed.base_offset < below);
             let Some(known) = self.by_id.get_mut(id) else {
-                return is_below;
+                return older.newest().is_some();
             };
-            // Only its marker was counted, and the producer goes on with its sequence.
-            if is_below && known.epoch == older.epoch && known.batches.is_empty() {
-                known.batches = std::mem::take(&mut older.batches);
-            }
+            known.continue_from(older);
             false
         });
         missing.sort_by_key(|(_, producer)| std::cmp::Reverse(producer.newest()));
@@ -326,6 +337,10 @@ impl Producers {
                 .get(id)
                 .map(|open| open.first_offset),
         })
+    }
+
+    pub fn newest_id(&self) -> Option<i64> {
+        self.by_id.last_key_value().map(|(id, _)| *id)
     }
 
     pub fn len(&self) -> usize {
@@ -420,6 +435,21 @@ impl Producers {
 // === impl Producer ===
 
 impl Producer {
+    /// Remembers the batches of `older` that lead up to its own. A client may still retry any of the last five.
+    fn continue_from(&mut self, older: &Self) {
+        for seen in older
+            .batches
+            .iter()
+            .rev()
+            .filter(|_| older.epoch == self.epoch)
+        {
+            let follows = |next: &Seen| next.first_sequence == after(seen.last_sequence, 1);
+            if self.batches.len() < BATCHES_KEPT && self.batches.front().is_none_or(follows) {
+                self.batches.push_front(*seen);
+            }
+        }
+    }
+
     /// The offset of its last record or marker.
     fn newest(&self) -> Option<Offset> {
         self.end().max(self.marker.map(|marker| marker.offset))

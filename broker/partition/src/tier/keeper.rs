@@ -7,6 +7,7 @@
 //! A driver posts an operation again for as long as it is needed, so the keeper retries nothing. A submission never waits for the store.
 
 mod decisions;
+mod producers;
 mod refill;
 
 use std::collections::HashMap;
@@ -19,8 +20,7 @@ use broker_metadata as metadata;
 use futures::stream::{FuturesUnordered, StreamExt};
 use machine::metadata::archive::Request;
 use machine::metadata::command::{Command, Reply};
-use machine::metadata::tier::{Change, Step};
-use machine::replica::producers::Producers;
+use machine::metadata::tier::{Change, Step, TieredProducers};
 use model::archive::{LogKey, ManifestRef, ObjectName};
 use model::{BrokerId, Epoch, Offset, TopicPartition};
 use parking_lot::Mutex;
@@ -30,7 +30,6 @@ use tokio::task::JoinHandle;
 
 pub(crate) use self::decisions::Expiry;
 use super::Remote;
-use crate::driver::Job;
 use crate::{DeleteError, Handle};
 
 /// Bounds the submissions that wait, and those of one command.
@@ -116,6 +115,16 @@ impl Keeper {
         }
     }
 
+    /// Unlike an operation, this never waits behind a read of the store.
+    pub(crate) fn note_producers(&self, at: TopicPartition, epoch: Epoch, bound: TieredProducers) {
+        if let Some(submissions) = self.submissions() {
+            let _posted_again = submissions.try_send(Submission {
+                changes: vec![self.change(at, epoch, Step::Producers(bound))],
+                _done: None,
+            });
+        }
+    }
+
     /// Sends the replica's driver the next records from `from` on.
     pub(crate) fn refill(&self, replica: Handle, manifest: ManifestRef, from: Offset) {
         if self.submissions().is_some() {
@@ -182,8 +191,9 @@ impl Keeper {
             self.submit(receiver),
             operations
                 .serve(|replica, (epoch, operation)| self.carry_out(replica, epoch, operation)),
-            producer_loads
-                .serve(|replica, (manifest, below)| self.load_producers(replica, manifest, below)),
+            producer_loads.serve(|replica, (manifest, below)| producers::send(
+                remote, replica, manifest, below
+            )),
             refills
                 .serve(|replica, (manifest, from)| refill::send(remote, replica, manifest, from)),
         );
@@ -277,41 +287,6 @@ impl Keeper {
         replica.0.retention_due.store(guarded.0, Ordering::Relaxed);
         let start = expiry.released.map_or(due, |released| released.min(due));
         Ok((start > expiry.tier.start).then_some(Step::Trim { start }))
-    }
-
-    async fn load_producers(
-        &self,
-        replica: Handle,
-        manifest: ManifestRef,
-        below: Offset,
-    ) -> Result<(), archive::Error> {
-        let partition = replica.partition();
-        let older = match self.producers_before(partition, &manifest, below).await {
-            Err(error) if error.is_damage() => {
-                tracing::error!(%partition, %error, "the replica does not know the producers of its tiered records; a retried batch of theirs is stored twice");
-                Producers::default()
-            }
-            loaded => loaded?,
-        };
-        replica.0.mailbox.send(Job::Inherit {
-            partition,
-            older: Box::new(older),
-            below,
-        });
-        Ok(())
-    }
-
-    async fn producers_before(
-        &self,
-        partition: TopicPartition,
-        manifest: &ManifestRef,
-        below: Offset,
-    ) -> Result<Producers, archive::Error> {
-        let manifest = self.0.remote.manifest(manifest).await?;
-        let begun = manifest.slabs.partition_point(|slab| slab.from < below.0);
-        let slabs = manifest.slabs.get(..begun).unwrap_or_default();
-        let summary = self.0.remote.summary(partition, slabs, None).await?;
-        Ok(summary.producers)
     }
 
     fn change(&self, partition: TopicPartition, leader_epoch: Epoch, step: Step) -> Change {

@@ -6,7 +6,7 @@ use super::*;
 use crate::metadata::archive::{Publication, Request};
 use crate::metadata::feature::Level;
 use crate::metadata::image::ConfigResource;
-use crate::metadata::tier::{Change, Step};
+use crate::metadata::tier::{Change, Step, TieredProducers};
 
 const AT: TopicPartition = TopicPartition {
     topic: TOPIC,
@@ -172,4 +172,27 @@ fn of_compaction_and_tiering_the_first_one_holds() {
     let mut cluster = backed_up();
     cluster.done(alter("cleanup.policy", "compact"));
     assert_eq!(take(&mut cluster, begin(0)), None);
+}
+
+#[test]
+fn the_bound_of_tiered_producers_needs_level_11_and_ends_with_the_tier() {
+    let bound = |ids_below| TieredProducers {
+        end: Offset(5),
+        ids_below,
+    };
+    let mut cluster = tiered();
+    cluster.image.level = Level(10);
+    cluster.apply(command(change(Step::Producers(bound(7)))));
+    assert!(cluster.image.archive.tiered_producers.is_empty());
+
+    (cluster.image.level, cluster.image.next_producer_id) = (Level(11), 1000);
+    // The last id is of a mirror's source, or made up.
+    for (ids_below, new_from) in [(7, 7), (3, 7), (1001, 7)] {
+        take(&mut cluster, Step::Producers(bound(ids_below)));
+        let archive = &cluster.image.archive;
+        assert_eq!(archive.tiered_producers[&AT], bound(ids_below));
+        assert_eq!(archive.new_producers_from, Some(new_from));
+    }
+    take(&mut cluster, Step::End);
+    assert!(cluster.image.archive.tiered_producers.is_empty());
 }
