@@ -168,3 +168,6 @@ pub(crate) fn complete_later(links: &Arc<Links>, id: Uuid) {
         );
     });
 }
+
+#[cfg(test)]
+mod tests;

@@ -4,6 +4,7 @@
 mod abandoned;
 mod annotated;
 mod backlog;
+mod closed;
 mod dumped;
 mod held;
 mod members;
