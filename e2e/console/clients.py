@@ -81,6 +81,7 @@ class Answer:
     status: int
     headers: http.client.HTTPMessage
     text: str
+    html: str
 
 
 class Session:
@@ -97,7 +98,8 @@ class Session:
         body = None if form is None else urlencode({"token": self.token} | form)
         connection.request("GET" if form is None else "POST", path if path.startswith("/") else f"/console/{path}", body, headers)
         response = connection.getresponse()
-        answer = Answer(response.status, response.headers, html.unescape(response.read().decode()))
+        content = response.read().decode()
+        answer = Answer(response.status, response.headers, html.unescape(content), content)
         connection.close()
         return answer
 

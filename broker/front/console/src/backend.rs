@@ -125,6 +125,7 @@ impl Visit {
                 "this console changes nothing, because millrace.console is read-only",
             ));
         }
+        crate::dropped::check_post(self)?;
         let (user, resource) = (&self.user.login.name, path.uri());
         let audited = self.console.parts.security.begin_change(
             &self.user.origin,

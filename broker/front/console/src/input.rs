@@ -5,6 +5,8 @@ mod tests;
 
 use std::collections::BTreeMap;
 use std::str::FromStr;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use api::admin::Arguments;
 use serde_json::Value;
@@ -14,43 +16,70 @@ use crate::problem::{Problem, Result};
 /// The hidden field of a GET form that holds the rest of its query. A browser would change the line breaks of a name
 /// in a field of its own.
 pub(crate) const KEPT: &str = "_";
-const FIELDS_MAX: usize = 64;
+const FIELDS_MAX: usize = u64::BITS as usize;
 const PAIRS_BYTES_MAX: usize = 64 << 10;
 
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Input(pub(crate) Vec<(String, String)>);
+pub(crate) struct Input {
+    pub(crate) fields: Vec<(String, String)>,
+    /// One bit for each field whose value was read. See [`crate::dropped`].
+    read: Arc<AtomicU64>,
+}
 
 impl Input {
+    fn new(fields: impl IntoIterator<Item = (String, String)>) -> Self {
+        Self {
+            fields: fields.into_iter().take(FIELDS_MAX).collect(),
+            read: Arc::default(),
+        }
+    }
+
     pub(crate) fn parse(encoded: &[u8]) -> Self {
-        Self(
-            form_urlencoded::parse(encoded)
-                .into_owned()
-                .take(FIELDS_MAX)
-                .collect(),
-        )
+        Self::new(form_urlencoded::parse(encoded).into_owned())
     }
 
     /// The query that a GET form stands for.
     pub(crate) fn merged(&self) -> Option<Self> {
-        let mut all = Self::parse(self.given(KEPT)?.as_bytes());
-        all.0.extend(self.0.iter().cloned());
-        all.0.retain(|(name, _)| name != KEPT);
-        Some(all)
+        let kept = Self::parse(self.given(KEPT)?.as_bytes()).fields;
+        let all = kept.into_iter().chain(self.fields.iter().cloned());
+        Some(Self::new(all.filter(|(name, _)| name != KEPT)))
     }
 
     /// Also an empty value.
     pub(crate) fn given(&self, name: &str) -> Option<&str> {
-        self.0
-            .iter()
-            .find(|(known, _)| known == name)
-            .map(|(_, value)| &**value)
+        let mut fields = self.fields.iter().enumerate();
+        let (index, (_, value)) = fields.find(|(_, (known, _))| known == name)?;
+        self.read.fetch_or(1 << index, Ordering::Relaxed);
+        Some(value)
+    }
+
+    /// As [`Self::given`], for a value that is only shown again. It does not count as read.
+    pub(crate) fn peek(&self, name: &str) -> Option<&str> {
+        let field = self.fields.iter().find(|(known, _)| known == name);
+        field.map(|(_, value)| &**value)
+    }
+
+    /// The names of the fields that have a value, and were not read.
+    pub(crate) fn unread(&self) -> Vec<&str> {
+        let read = self.read.load(Ordering::Relaxed);
+        let fields = self.fields.iter().enumerate();
+        fields
+            .filter(|(index, (_, value))| read & (1 << index) == 0 && !value.trim().is_empty())
+            .map(|(_, (name, _))| &**name)
+            .collect()
     }
 
     pub(crate) fn text(&self, name: &str) -> &str {
         self.given(name).unwrap_or_default()
     }
 
+    /// The value does not count as read.
     pub(crate) fn has(&self, name: &str) -> bool {
+        self.peek(name).is_some_and(|value| !value.is_empty())
+    }
+
+    /// Reads a check box.
+    pub(crate) fn is_ticked(&self, name: &str) -> bool {
         !self.text(name).is_empty()
     }
 
@@ -211,7 +240,7 @@ fn as_lines(table: &Arguments, reads_back: impl Fn(&Input) -> bool) -> String {
         .map(|(key, value)| api::escape::line(&format!("{key}={}", plain(value))))
         .collect();
     let text = lines.join("\n");
-    if reads_back(&Input(vec![(String::new(), text.clone())])) {
+    if reads_back(&Input::new([(String::new(), text.clone())])) {
         return text;
     }
     api::escape::lines(&serde_json::to_string_pretty(table).unwrap_or_default())

@@ -14,6 +14,7 @@
 mod access;
 mod assets;
 mod backend;
+mod dropped;
 mod flow;
 mod input;
 mod object;

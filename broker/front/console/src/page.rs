@@ -32,6 +32,7 @@ use axum::http::StatusCode;
 use broker_auth::audit::Event;
 
 use crate::access::Role;
+use crate::dropped;
 use crate::input::Input;
 use crate::problem::{Problem, Result};
 use crate::view::{Link, Page, Reply};
@@ -47,6 +48,8 @@ pub(crate) struct Route {
     /// The entry of the navigation that the page belongs to.
     pub(crate) section: &'static str,
     pub(crate) role: Role,
+    /// Its POST carries out the plan that its GET form has asked for, so a value of that form is checked again.
+    pub(crate) has_plan: bool,
     get: Get,
     post: Option<Submit>,
 }
@@ -67,7 +70,9 @@ const ROUTES: &[Route] = &[
     page("topic-edit", "topics", topic::edit::form).post(topic::edit::save),
     page("groups", "groups", group::list),
     page("group", "groups", group::show),
-    page("group-reset", "groups", group::reset::form).post(group::reset::apply),
+    page("group-reset", "groups", group::reset::form)
+        .post(group::reset::apply)
+        .with_plan(),
     page("group-pause", "groups", group::pause::form).post(group::pause::save),
     page("queues", "queues", queue::list),
     page("queue", "queues", queue::show),
@@ -163,6 +168,7 @@ const fn page(
         path,
         section,
         role: Role::Management,
+        has_plan: false,
         get: Get::Page(show),
         post: None,
     }
@@ -173,6 +179,7 @@ const fn other(path: &'static str, answer: fn(&Visit) -> Result<Reply>) -> Route
         path,
         section: path,
         role: Role::Management,
+        has_plan: false,
         get: Get::Other(answer),
         post: None,
     }
@@ -198,13 +205,31 @@ impl Route {
 
     fn run(&self, visit: &Visit) -> Result<Reply> {
         match (&visit.form, self.post, &self.get) {
-            (Some(form), Some(submit), _) => submit(visit, form),
+            (Some(form), Some(submit), _) => match submit(visit, form)? {
+                // A page may answer without a change, and only a change checks the form.
+                reply @ Reply::Page(_) => dropped::check_post(visit).map(|()| reply),
+                reply => Ok(reply),
+            },
             (Some(_), None, _) => Err(Problem::new(
                 StatusCode::METHOD_NOT_ALLOWED,
                 "this page has no form",
             )),
-            (None, _, Get::Page(show)) => show(visit).map(Reply::from),
+            (None, _, Get::Page(show)) => Ok(dropped::check_page(visit, show(visit)?).into()),
             (None, _, Get::Other(answer)) => answer(visit),
+        }
+    }
+
+    pub(crate) fn page(&self, visit: &Visit) -> Option<Result<Page>> {
+        match self.get {
+            Get::Page(show) => Some(show(visit)),
+            Get::Other(_) => None,
+        }
+    }
+
+    const fn with_plan(self) -> Self {
+        Self {
+            has_plan: true,
+            ..self
         }
     }
 

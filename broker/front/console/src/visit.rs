@@ -29,7 +29,7 @@ pub(crate) struct Visit {
     /// The body of a POST.
     pub(crate) form: Option<Input>,
     pub(crate) form_token: String,
-    path: &'static str,
+    pub(crate) path: &'static str,
     figures: OnceCell<Arc<Figures>>,
 }
 

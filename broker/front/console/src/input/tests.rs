@@ -3,7 +3,7 @@ use serde_json::json;
 use super::*;
 
 fn input(text: &str) -> Input {
-    Input(vec![("f".to_owned(), text.to_owned())])
+    Input::new([("f".to_owned(), text.to_owned())])
 }
 
 #[test]
@@ -45,4 +45,12 @@ fn a_bad_line_is_named() {
             .message
             .starts_with("line 2 repeats 'a'")
     );
+}
+
+#[test]
+fn a_value_is_unread_until_a_handler_takes_it() {
+    let form = Input::parse(b"to=earliest&at=5m&list=+&topic=a&fence=1");
+    assert!(form.has("at") && form.peek("topic").is_some());
+    assert!(form.is_ticked("fence") && form.text("to") == "earliest");
+    assert_eq!(form.unread(), ["at", "topic"]);
 }

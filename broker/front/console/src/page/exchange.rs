@@ -169,7 +169,7 @@ pub(super) fn new_form(visit: &Visit) -> Result<Page> {
 pub(super) fn create(visit: &Visit, form: &Input) -> Result<Reply> {
     let object = Object::exchange(form.required("vhost")?, form.required("name")?);
     manifest::check_new(visit, object)?;
-    let body = json!({"type": form.text("type"), "durable": true, "internal": form.has("internal"), "arguments": form.arguments("arguments")?});
+    let body = json!({"type": form.text("type"), "durable": true, "internal": form.is_ticked("internal"), "arguments": form.arguments("arguments")?});
     visit
         .change(Method::PUT, &object.management_path(), &body)
         .map_err(|problem| problem.about("arguments"))?;

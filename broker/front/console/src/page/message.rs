@@ -29,9 +29,16 @@ pub(super) fn browse(visit: &Visit) -> Result<Page> {
         .queue(object)
         .is_ok_and(|(_, queue)| retention::is_asked(&queue.arguments));
     let form = Form::filter(visit, "Search")
-        .field(Field::select("from", "From", STARTS).value(if is_log { "last" } else { "first" }))
+        .field(
+            Field::select("from", "From", STARTS)
+                .value(if is_log { "last" } else { "first" })
+                .needs("the tail to be stopped"),
+        )
         .field(Field::text("at", "Or offset, time").example("120 or 15m"))
-        .field(is_log.then(|| Field::text("partition", "Partition").example("all")))
+        .field(
+            (is_log || visit.query.has("partition"))
+                .then(|| Field::text("partition", "Partition").example("all")),
+        )
         .field(Field::text(
             "key",
             if object.kind == Kind::Topic {
@@ -109,8 +116,12 @@ fn is_log(visit: &Visit, object: Object<'_>) -> bool {
 
 fn is_newest_first(visit: &Visit, is_log: bool) -> bool {
     let query = &visit.query;
-    !query.has("at")
-        && (query.has("tail") || query.optional("from").map_or(is_log, |from| from == "last"))
+    // A tail shows the newest messages, so it leaves the choice of the oldest unread.
+    if query.has("tail") && !query.has("at") && query.peek("from") != Some("last") {
+        return true;
+    }
+    let is_last = query.optional("from").map_or(is_log, |from| from == "last");
+    is_last && !query.has("at")
 }
 
 fn chooser(visit: &Visit) -> Page {
@@ -137,16 +148,17 @@ fn chooser(visit: &Visit) -> Page {
 
 fn search_of(visit: &Visit, is_log: bool) -> Result<MessageSearch> {
     let query = &visit.query;
+    let is_newest_first = is_newest_first(visit, is_log);
     let from = match query.text("at").trim().parse() {
         _ if query.has("cursor") => query.optional("cursor").map(MessagesFrom::Cursor),
-        _ if is_newest_first(visit, is_log) => Some(MessagesFrom::Last),
+        _ if is_newest_first => Some(MessagesFrom::Last),
         Ok(offset) => Some(MessagesFrom::Offset(offset)),
         Err(_) => query.time_ms("at", visit.now_ms)?.map(MessagesFrom::TimeMs),
     };
     Ok(MessageSearch {
         from: from.unwrap_or_default(),
         partition: query.number("partition")?,
-        retained: query.has("retained"),
+        retained: query.is_ticked("retained"),
         filter: MessageFilter {
             key: query.optional("key"),
             key_fields: query.pairs("key_field")?,

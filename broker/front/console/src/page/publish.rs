@@ -20,6 +20,7 @@ use crate::view::{Card, Command, Field, Form, Notice, Page, Reply, Tone};
 use crate::visit::Visit;
 
 const SCHEMA: &str = "schema";
+const BY_SCHEMA: &str = "a body that is encoded by its schema";
 const ENCODINGS: [(&str, &str); 4] = [
     ("text", "Text"),
     ("base64", "Base64"),
@@ -53,47 +54,53 @@ pub(super) fn form(visit: &Visit) -> Result<Page> {
     } else {
         Field::text("key", "Routing key")
     };
-    let form =
-        Form::post(visit, "Publish")
-            .cancel(object.page())
-            .field((object.kind != Kind::Queue).then(|| key.value(&draft.key)))
-            .field(is_topic.then(|| {
-                Field::select("key_encoding", "The key is", ENCODINGS.into_iter().take(3))
-                    .value(draft.key_encoding)
-            }))
-            .field(is_topic.then(|| Field::text("partition", "Partition").example("by the key")))
-            .field(Field::area("body", "Body", 8).value(&draft.body))
-            .field(
-                Field::select(
-                    "encoding",
-                    "The body is",
-                    ENCODINGS.into_iter().take(if is_topic { 4 } else { 2 }),
-                )
-                .value(draft.encoding),
+    let form = Form::post(visit, "Publish")
+        .cancel(object.page())
+        .field((object.kind != Kind::Queue).then(|| key.value(&draft.key)))
+        .field(is_topic.then(|| {
+            Field::select("key_encoding", "The key is", ENCODINGS.into_iter().take(3))
+                .value(draft.key_encoding)
+        }))
+        .field(is_topic.then(|| Field::text("partition", "Partition").example("by the key")))
+        .field(
+            Field::area("body", "Body", 8)
+                .value(&draft.body)
+                .needs("another choice than a tombstone"),
+        )
+        .field(
+            Field::select(
+                "encoding",
+                "The body is",
+                ENCODINGS.into_iter().take(if is_topic { 4 } else { 2 }),
             )
-            .field(is_topic.then(|| {
-                Field::text("subject", "Subject of the body's schema")
-                    .example("the topic's own")
-                    .hint("Its newest version encodes the JSON.")
-            }))
-            .field(is_topic.then(|| {
-                Field::text("message", "Protobuf message").example("the first of the schema")
-            }))
-            .field(
-                Field::area("headers", "Headers", 3)
-                    .value(if is_topic {
-                        pairs_text(&draft.headers)
-                    } else {
-                        arguments_text(&draft.typed_headers())
-                    })
-                    .hint("One name=value on each line."),
-            )
-            .field((!is_topic).then(|| {
-                Field::area("properties", "Properties", 2)
-                    .value(arguments_text(&draft.properties))
-                    .example("content_type=application/json")
-                    .hint("The message is persistent, unless delivery_mode=1.")
-            }));
+            .value(draft.encoding),
+        )
+        .field(is_topic.then(|| {
+            Field::text("subject", "Subject of the body's schema")
+                .example("the topic's own")
+                .hint("Its newest version encodes the JSON.")
+                .needs(BY_SCHEMA)
+        }))
+        .field(is_topic.then(|| {
+            Field::text("message", "Protobuf message")
+                .example("the first of the schema")
+                .needs(BY_SCHEMA)
+        }))
+        .field(
+            Field::area("headers", "Headers", 3)
+                .value(if is_topic {
+                    pairs_text(&draft.headers)
+                } else {
+                    arguments_text(&draft.typed_headers())
+                })
+                .hint("One name=value on each line."),
+        )
+        .field((!is_topic).then(|| {
+            Field::area("properties", "Properties", 2)
+                .value(arguments_text(&draft.properties))
+                .example("content_type=application/json")
+                .hint("The message is persistent, unless delivery_mode=1.")
+        }));
     let command = match object.kind {
         Kind::Topic => object
             .command("produce")

@@ -53,7 +53,8 @@ pub(super) fn list(visit: &Visit) -> Result<Page> {
 /// The filter and the first columns of the queues or the exchanges.
 pub(super) fn in_vhosts(visit: &Visit, kind: Kind) -> List<'_, Object<'_>> {
     let (mut objects, filter) = (visit.objects(kind), Field::vhost_filter(visit));
-    objects.retain(|object| !visit.query.has("vhost") || object.vhost == visit.vhost());
+    let vhost = visit.query.optional("vhost");
+    objects.retain(|object| vhost.as_ref().is_none_or(|vhost| object.vhost == vhost));
     let has_several = filter.is_some();
     List::new(visit, objects, |object| object.label())
         .filter(filter)
@@ -146,6 +147,7 @@ fn unknown_arguments(queue: &Queue) -> impl Iterator<Item = Notice> {
     let warnings = queue
         .arguments
         .keys()
+        .filter(|name| *name != machine::metadata::topology::declared::RECORD)
         .filter_map(|name| api::arguments::warning(name));
     warnings
         .take(5)

@@ -40,7 +40,8 @@ pub(super) fn show(visit: &Visit) -> Result<Page> {
     let page = Page::new("Routing tester")
         .lead("Where would a message go, and why? Nothing is published.")
         .card(Card::new("Message").half().add(form));
-    if !visit.query.has("name") && !visit.query.has("key") {
+    let typed = ["name", "key", "content_type", "headers", "body"];
+    if !typed.iter().any(|field| visit.query.has(field)) {
         return Ok(page.command(Command::new("route EXCHANGE --key KEY")));
     }
     let (exchange, test, trace) = match run(visit) {

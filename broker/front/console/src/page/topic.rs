@@ -20,7 +20,8 @@ use crate::visit::Visit;
 
 pub(super) fn list(visit: &Visit) -> Result<Page> {
     let mut topics = visit.objects(Kind::Topic);
-    topics.retain(|topic| visit.query.has("internal") || !is_internal(visit, *topic));
+    let has_internal = visit.query.is_ticked("internal");
+    topics.retain(|topic| has_internal || !is_internal(visit, *topic));
     let figures = |topic: &Object<'_>| visit.figures().topics.get(topic.name);
     let list = List::new(visit, topics, |topic| topic.name)
         .filter(Field::check("internal", "Internal topics"))

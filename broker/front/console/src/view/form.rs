@@ -31,6 +31,10 @@ pub(crate) struct Field {
     complete: &'static str,
     is_wide: bool,
     error: Option<Text>,
+    /// The user has sent another value than the form has offered.
+    is_edited: bool,
+    /// The choice with which the value has an effect.
+    needs: &'static str,
 }
 
 enum Control {
@@ -110,10 +114,9 @@ impl Form {
         let Some(mut field) = field.into() else {
             return self;
         };
-        match (
-            &field.control,
-            self.sent.as_ref().map(|sent| sent.given(field.name)),
-        ) {
+        let sent = self.sent.as_ref().map(|sent| sent.peek(field.name));
+        field.is_edited = sent.flatten().is_some_and(|sent| !field.offers(sent));
+        match (&field.control, sent) {
             (Control::Password, _) => {}
             (_, Some(Some(value))) => value.clone_into(&mut field.value),
             (Control::Check, Some(None)) => field.value.clear(),
@@ -124,6 +127,21 @@ impl Form {
         }
         self.fields.push(field);
         self
+    }
+
+    pub(super) fn is_get(&self) -> bool {
+        self.token.is_none()
+    }
+
+    /// The refusal of the first field that the user has edited, and that is `unread`.
+    pub(super) fn dropped(&self, unread: &[&str]) -> Option<Problem> {
+        let mut edited = self.fields.iter().filter(|field| field.is_edited);
+        let field = edited.find(|field| unread.contains(&field.name))?;
+        let message = format!(
+            "this value would have no effect, because it needs {}; change one of the two",
+            field.needs
+        );
+        Some(Problem::invalid(field.name, message))
     }
 
     /// False if the problem is about no field of this form.
@@ -168,6 +186,8 @@ impl Field {
             complete: "off",
             is_wide: false,
             error: None,
+            is_edited: false,
+            needs: "other choices",
         }
     }
 
@@ -264,6 +284,23 @@ impl Field {
 
     pub(crate) fn hint(self, hint: &'static str) -> Self {
         Self { hint, ..self }
+    }
+
+    /// Names the choice that the value needs, for the refusal of a value without effect.
+    pub(crate) fn needs(self, needs: &'static str) -> Self {
+        Self { needs, ..self }
+    }
+
+    /// Whether a browser sends this value if the user leaves the field alone.
+    fn offers(&self, sent: &str) -> bool {
+        match &self.control {
+            Control::Hidden => true,
+            Control::Select(options) => {
+                let chosen = options.iter().find(|(value, _)| *value == self.value);
+                (chosen.or_else(|| options.first())).is_some_and(|(value, _)| value == sent)
+            }
+            _ => sent.lines().eq(self.value.lines()),
+        }
     }
 
     pub(crate) fn example(self, placeholder: &'static str) -> Self {

@@ -30,7 +30,7 @@ impl Link {
 
     pub(crate) fn with_all(self, input: &Input) -> Self {
         input
-            .0
+            .fields
             .iter()
             .fold(self, |link, (name, value)| link.with(name, value))
     }

@@ -3,7 +3,7 @@
 use askama::Template;
 use axum::http::StatusCode;
 
-use super::{Block, Card, Command, Line, Link, Notice, Span, Text, Tile, line};
+use super::{Block, Card, Command, Form, Line, Link, Notice, Span, Text, Tile, line};
 use crate::input::Input;
 use crate::object::Object;
 use crate::problem::Problem;
@@ -21,6 +21,8 @@ pub(crate) struct Page {
     pub(super) title: Text,
     /// The browser loads it again every 2 s.
     pub(super) is_live: bool,
+    /// A link has filled in a part of its GET form, which the user has not sent yet.
+    is_prefilled: bool,
     parent: Line,
     badges: Line,
     lead: Line,
@@ -141,9 +143,52 @@ impl Page {
         self
     }
 
+    pub(crate) fn prefilled(self) -> Self {
+        Self {
+            is_prefilled: true,
+            ..self
+        }
+    }
+
+    /// The refusal of the first `unread` field of a GET form. A page with a problem has no results that could mislead.
+    pub(crate) fn dropped_from_query(&self, unread: &[&str]) -> Option<Problem> {
+        let has_results = self.status.is_success() && !self.is_prefilled;
+        let mut forms = self.forms().filter(|form| has_results && form.is_get());
+        forms.find_map(|form| form.dropped(unread))
+    }
+
+    pub(crate) fn dropped_from_post(&self, unread: &[&str]) -> Option<Problem> {
+        let mut forms = self.forms().filter(|form| !form.is_get());
+        forms.find_map(|form| form.dropped(unread))
+    }
+
+    /// Keeps the heading and the GET forms.
+    pub(crate) fn without_results(mut self) -> Self {
+        for card in &mut self.cards {
+            card.blocks
+                .retain(|block| matches!(block, Block::Form(form) if form.is_get()));
+        }
+        self.cards.retain(|card| !card.blocks.is_empty());
+        Self {
+            is_live: false,
+            notices: Vec::new(),
+            tiles: Vec::new(),
+            command: None,
+            ..self
+        }
+    }
+
+    fn forms(&self) -> impl Iterator<Item = &Form> {
+        let blocks = self.cards.iter().flat_map(|card| &card.blocks);
+        blocks.filter_map(|block| match block {
+            Block::Form(form) => Some(form),
+            _ => None,
+        })
+    }
+
     /// Shows the content of a form that cannot be shown again, so that the user can copy it.
     pub(crate) fn unsent(self, form: Option<&Input>) -> Self {
-        let fields = form.iter().flat_map(|form| &form.0);
+        let fields = form.iter().flat_map(|form| &form.fields);
         let typed = fields.filter(|(name, value)| {
             !value.is_empty() && !["token", "password", "shown"].contains(&&**name)
         });

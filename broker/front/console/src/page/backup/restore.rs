@@ -19,9 +19,9 @@ pub(crate) fn form(visit: &Visit) -> Result<Page> {
         .under("backups")
         .lead("A restore makes a new object and overwrites nothing. The dry run changes nothing.")
         .card(Card::plain().add(choice(visit)));
-    if visit.query.given("as").is_none() {
+    if !visit.query.has("kind") && !visit.query.has("as") {
         let command = Command::new("restore topic").word("NAME");
-        return Ok(page.command(command.flag("as", "NEW-NAME")));
+        return Ok(page.prefilled().command(command.flag("as", "NEW-NAME")));
     }
     let id = Uuid::new_v4().simple().to_string();
     let planned = spec(visit).and_then(|spec| visit.preview(&job::path(&id), &spec));
@@ -80,10 +80,23 @@ fn spec(visit: &Visit) -> Result<RestoreSpec> {
         "queue" => (RestoreKind::Queue, Some(visit.vhost().to_owned())),
         _ => return Err(Problem::invalid("kind", "choose one of the list")),
     };
+    let offered = visit.vhosts().next().map_or("/", |(first, _)| first);
+    if vhost.is_none() && !["/", offered].contains(&visit.vhost()) {
+        return Err(Problem::invalid(
+            "vhost",
+            "a topic has no virtual host; choose the kind “Queue or stream”",
+        ));
+    }
     if query.has("time") && query.has("backup") {
         return Err(Problem::invalid(
             "time",
             "give a time or a named backup, not both",
+        ));
+    }
+    if query.has("timeline") && query.text("timeline").parse::<Uuid>().is_err() {
+        return Err(Problem::invalid(
+            "timeline",
+            "write the id of a timeline, as millrace backup list shows it",
         ));
     }
     // The restore takes the point of its dry run, although newer points exist by now.

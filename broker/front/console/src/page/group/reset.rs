@@ -36,11 +36,11 @@ pub(crate) fn form(visit: &Visit) -> Result<Page> {
     let topics = topics(&group).into_iter().map(|topic| (topic, topic));
     let form = Form::get(visit, "Show the plan")
         .field(Field::select("to", "Move to", targets))
-        .field(Field::text("at", "Time, age, shift or offset").example("2h, 2026-07-31 12:00, -100"))
+        .field(Field::text("at", "Time, age, shift or offset").example("2h, 2026-07-31 12:00, -100").needs("a time, a shift or an offset under “Move to”"))
         .field(Field::select("topic", "Topic", [("", "All with a commit")].into_iter().chain(topics)))
         .field(Field::text("partitions", "Partitions").example("all, or such as 0, 3"))
-        .field((visit.query.text("to") == "list").then(|| {
-            Field::document("list", "Offsets").example("orders,0,120").hint("One topic,partition,offset on each line. For a long list, use the command line.")
+        .field((visit.query.text("to") == "list" || visit.query.has("list")).then(|| {
+            Field::document("list", "Offsets").example("orders,0,120").hint("One topic,partition,offset on each line. For a long list, use the command line.").needs("“The offsets of a list” under “Move to”")
         }));
     let lead = if is_share(&group) {
         "The plan changes nothing. The reset of a share group cannot be undone."
@@ -51,7 +51,9 @@ pub(crate) fn form(visit: &Visit) -> Result<Page> {
         .lead(lead)
         .card(Card::plain().add(form));
     if !visit.query.has("to") {
-        return Ok(page.command(object.command("seek").flag("to", "earliest")));
+        return Ok(page
+            .prefilled()
+            .command(object.command("seek").flag("to", "earliest")));
     }
     let (reset, plan) = match plan(visit, &group, visit.form.as_ref()) {
         Ok(planned) => planned,
@@ -74,7 +76,7 @@ pub(crate) fn apply(visit: &Visit, form: &Input) -> Result<Reply> {
     }
     let reset = GroupReset {
         dry_run: false,
-        fence: form.has("fence"),
+        fence: form.is_ticked("fence"),
         ..reset
     };
     let applied = visit.change(Method::POST, &object.admin_path().and("reset"), &reset)?;
@@ -197,6 +199,10 @@ fn target(query: &Input, now_ms: i64) -> Result<ResetTarget> {
     let to = match query.text("to") {
         "earliest" => Some(ResetTarget::Earliest),
         "latest" => Some(ResetTarget::Latest),
+        "undo" if query.has("topic") => {
+            let message = "an undo covers the whole last reset; choose no topic";
+            return Err(Problem::invalid("topic", message));
+        }
         "undo" => Some(ResetTarget::Undo),
         "time" => query.time_ms("at", now_ms)?.map(ResetTarget::TimeMs),
         "shift" => query.number("at")?.map(ResetTarget::Shift),

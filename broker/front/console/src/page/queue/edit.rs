@@ -39,7 +39,7 @@ pub(crate) fn new_form(visit: &Visit) -> Result<Page> {
     let form = Form::post(visit, "Create the queue")
         .cancel(Link::to("queues"))
         .field(Field::text("name", "Name").wide())
-        .field(Field::select("type", "Type", TYPES))
+        .field(Field::select("type", "Type", TYPES).needs("other arguments without x-queue-type"))
         .field(Field::vhost(visit))
         .field(Field::text("message-ttl", "Time to live of a message, in ms").example("no limit"))
         .field(Field::text("delivery-limit", "Delivery limit").hint("Of a quorum queue only."))
@@ -70,9 +70,10 @@ pub(crate) fn create(visit: &Visit, form: &Input) -> Result<Reply> {
     } else {
         "arguments"
     };
-    arguments
-        .entry("x-queue-type".to_owned())
-        .or_insert_with(|| form.text("type").into());
+    let kind = arguments.get("x-queue-type").and_then(Value::as_str);
+    if !arguments.contains_key("x-queue-type") || kind == form.peek("type") {
+        arguments.insert("x-queue-type".to_owned(), form.text("type").into());
+    }
     visit
         .change(
             Method::PUT,
@@ -117,7 +118,7 @@ fn given_arguments(form: &Input) -> Result<Arguments> {
 
 pub(crate) fn form(visit: &Visit) -> Result<Page> {
     let object = manifest::editable(visit, Kind::Queue, Operation::AlterConfigs)?;
-    let mut arguments = as_json(&visit.queue(object)?.1.own_arguments());
+    let mut arguments = as_json(&visit.queue(object)?.1.shown_arguments());
     arguments.remove("x-queue-type");
     let (page, form) = manifest::edit_page(visit, object, "Edit the queue", "Save");
     let hint = "One name=value on each line. Limits, TTLs, dead-lettering and schema checks change in place. A lower limit or TTL drops messages.";

@@ -121,6 +121,7 @@ pub(crate) fn permission_form(visit: &Visit) -> Result<Page> {
         form.field(
             Field::text(field, label)
                 .value(at(&granted, &format!("/{field}")))
+                .needs("the user to stay in the virtual host")
                 .wide(),
         )
     });
@@ -133,16 +134,10 @@ pub(crate) fn permission_form(visit: &Visit) -> Result<Page> {
 
 pub(crate) fn grant(visit: &Visit, form: &Input) -> Result<Reply> {
     let name = editable(visit)?.name;
-    for (field, _) in PATTERNS {
-        Pattern::new(form.text(field)).map_err(|error| {
-            Problem::invalid(field, format!("this is no regular expression: {error}"))
-        })?;
-    }
-    let body = json!({"configure": form.text("configure"), "write": form.text("write"), "read": form.text("read")});
-    let method = if form.has("revoke") {
-        Method::DELETE
+    let (method, body) = if form.is_ticked("revoke") {
+        (Method::DELETE, json!({}))
     } else {
-        Method::PUT
+        (Method::PUT, patterns(form)?)
     };
     visit
         .change(
@@ -154,6 +149,17 @@ pub(crate) fn grant(visit: &Visit, form: &Input) -> Result<Reply> {
         )
         .map_err(|problem| problem.about("vhost"))?;
     Ok(Reply::done(link("user", &name), "saved"))
+}
+
+fn patterns(form: &Input) -> Result<Value> {
+    for (field, _) in PATTERNS {
+        Pattern::new(form.text(field)).map_err(|error| {
+            Problem::invalid(field, format!("this is no regular expression: {error}"))
+        })?;
+    }
+    Ok(
+        json!({"configure": form.text("configure"), "write": form.text("write"), "read": form.text("read")}),
+    )
 }
 
 fn editable(visit: &Visit) -> Result<Account> {
