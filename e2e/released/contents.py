@@ -9,7 +9,7 @@ from typing import Any
 
 Contents = dict[str, Any]
 BODY_SHOWN = 40
-QUORUM_MESSAGE = r"\w+ (quorum[\w-]*|later|projection\S*|(early|late)-(filled|overridden)) \d+"
+QUORUM_MESSAGE = r"\w+ (quorum[\w-]*|later|projection\S*|(early|late)-(filled|overridden|converted)) \d+"
 
 
 def shown(value: Any) -> Any:

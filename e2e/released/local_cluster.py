@@ -25,6 +25,7 @@ HERE = pathlib.Path(__file__).parent
 PORT_OFFSET = 13800
 BROKERS = 3
 KAFKA_PORT, AMQP_PORT, ADMIN_PORT, MANAGEMENT_PORT, REGISTRY_PORT = (port + PORT_OFFSET for port in (9092, 5672, 9644, 15672, 8081))
+MQTT_PORT, STOMP_PORT = 1883 + PORT_OFFSET, 1888 + PORT_OFFSET
 KAFKA = ",".join(f"127.0.0.1:{KAFKA_PORT + broker}" for broker in range(BROKERS))
 DEADLINE_S = 60
 
@@ -94,11 +95,15 @@ def assert_preferred_members_lead() -> None:
 
 @contextlib.contextmanager
 def running(binary: str, data: pathlib.Path, config: dict[str, Any]) -> Iterator[None]:
-    """Serves `data` for the length of the block, then stops in order. `config` adds to the keys of cluster.yaml."""
+    """Serves `data` for the length of the block, then stops in order. `config` adds to the keys of cluster.yaml.
+
+    With a key of MQTT, the brokers also serve MQTT and STOMP."""
     resource, manifest = yaml.safe_load((HERE / "cluster.yaml").read_text()), data.with_name("cluster.yaml")
     resource["spec"]["config"] |= config
     manifest.write_text(yaml.safe_dump(resource))
-    with local_mode.running(binary, data, "-f", manifest, "--port-offset", PORT_OFFSET):
+    ports = local_mode.plugin_ports(PORT_OFFSET) if any(key.startswith("millrace.mqtt.") for key in config) else []
+    data.mkdir(exist_ok=True)
+    with local_mode.running(binary, data, "-f", manifest, "--port-offset", PORT_OFFSET, *ports, cwd=data):
         eventually(assert_whole)
         yield
 
@@ -109,6 +114,14 @@ def running_with_tls(binary: str) -> Iterator[None]:
     with tempfile.TemporaryDirectory() as work:
         with local_mode.running(binary, pathlib.Path(work, "data"), "--tls", "--brokers", 1, "--port-offset", PORT_OFFSET):
             yield
+
+
+@contextlib.contextmanager
+def running_beside(binary: str, folder: pathlib.Path, manifest: str, shift: int) -> Iterator[None]:
+    """Another cluster in `folder`, whose ports are `shift` higher."""
+    (folder / "cluster.yaml").write_text(manifest)
+    with local_mode.running(binary, folder / "data", "-f", folder / "cluster.yaml", "--port-offset", PORT_OFFSET + shift):
+        yield
 
 
 def pack(data: pathlib.Path, archive: pathlib.Path) -> None:

@@ -24,7 +24,7 @@ def read(binary: str, data: pathlib.Path, level: int) -> contents.Contents:
 
 
 def surface(binary: str, tree: pathlib.Path, data: pathlib.Path, level: int) -> set[str]:
-    items = surface_tree.offered(tree, set()) | surface_served.with_tls(binary, level)
+    items = surface_tree.offered(tree, set()) | surface_served.with_tls(binary, level) | surface_served.of_standby(binary, data, level)
 
     def with_settled_metrics() -> set[str]:
         before = surface_served.metrics()
@@ -34,7 +34,7 @@ def surface(binary: str, tree: pathlib.Path, data: pathlib.Path, level: int) -> 
         assert not missed, "the release offers more than the recorder has found:\n" + "\n".join(missed)
         return items | before
 
-    with running(binary, data, stored.config(level)):
+    with running(binary, data, stored.config(level)), stored.source_of_links(binary, data, level):
         items |= surface_command.offered(binary, surface_command.candidates(tree))
         items |= surface_served.offered(binary, surface_served.candidates(tree))
         with surface_served.activity(level):

@@ -33,7 +33,7 @@ def running(binary: str, data: pathlib.Path) -> Iterator[None]:
     config = first | CONFIG | {"log.dirs": data.with_name("spare"), "millrace.cluster.brokers": brokers}
     properties, log = data / "spare.properties", data / "spare.log"
     properties.write_text("".join(f"{key}={value}\n" for key, value in config.items()))
-    with log.open("w") as output, subprocess.Popen([binary, "broker", "--config", properties], stdout=output, stderr=output) as process:
+    with log.open("w") as output, subprocess.Popen([binary, "broker", "--config", properties], stdout=output, stderr=output, cwd=data) as process:
 
         def assert_ready() -> None:
             if process.poll() is not None:

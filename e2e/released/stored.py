@@ -1,9 +1,10 @@
 """Everything that a release stores, by its feature level: how a cluster is filled, and how it is read back.
 
-Level 9 writes most things twice. The part `early` is in the snapshots of the metadata and of the shards, and the part `late` is only in
+Levels 9 and 10 write most things twice. The part `early` is in the snapshots of the metadata and of the shards, and the part `late` is only in
 the logs behind them."""
 
 import concurrent.futures
+import contextlib
 import pathlib
 import time
 from collections.abc import Callable
@@ -13,10 +14,16 @@ import contents
 import spare_broker
 import stored_access
 import stored_amqp
+import stored_archive
+import stored_compacted
 import stored_events
 import stored_groups
 import stored_kafka
+import stored_links
+import stored_mqtt
+import stored_outcomes
 import stored_placement
+import stored_queues
 from contents import Contents
 from local_cluster import BROKERS, admin, amqp, eventually, management, running
 
@@ -27,44 +34,62 @@ WAIT_MS = 45_000
 SNAPSHOT_LOG_BYTES = (1 << 18, 1 << 24)
 FILES = ["queues/*/*.bodies", "raft/snapshots/0.snapshot", "raft/snapshots/[1-9]*.snapshot"]
 FILES_OF_LEVEL_9 = ["partitions/*/aborted", "partitions/*/producers", "shards/*/ledgers/*/tables/*"]
+FILES_OF_LEVEL_10 = ["keys/*", "**/log-summaries"]
 
 
 def config(level: int) -> dict[str, Any]:
     """The broker keys that the data of that level needs beside those of cluster.yaml."""
-    return {} if level < 9 else stored_groups.CONFIG | stored_placement.CONFIG
+    modules = [stored_groups, stored_placement] * (level >= 9) + [stored_archive, stored_links, stored_mqtt] * (level >= 10)
+    return {key: value for module in modules for key, value in module.CONFIG.items()}
 
 
 def fill(binary: str, data: pathlib.Path, level: int) -> None:
     """Returns when everything that waits in the data is due."""
     first, second = (config(level) | ({} if level < 9 else {"millrace.raft.snapshot.log.bytes": size}) for size in SNAPSHOT_LOG_BYTES)
-    with running(binary, data, first):
+    with running(binary, data, first), source_of_links(binary, data, level):
         stored_kafka.write(data)
         stored_amqp.write()
         if level >= 9:
-            write_level_9(binary, data)
+            write_parts(binary, data, level)
     with running(binary, data, second):
+        if level >= 10:
+            stored_compacted.write_last()
+            stored_archive.write_last()
         due_ms = int(time.time() * 1000) + WAIT_MS
         if level >= 9:
             stored_groups.write_last(WAIT_MS)
             stored_events.write_last(WAIT_MS)
+        if level >= 10:
+            stored_mqtt.write_last(WAIT_MS)
         stored_kafka.write_last(due_ms)
         stored_amqp.write_last(due_ms)
     assert time.time() * 1000 < due_ms, "the delays were over before the brokers had stopped: record again on a less busy machine"
-    for kind in FILES + (FILES_OF_LEVEL_9 if level >= 9 else []):
+    for kind in FILES + (FILES_OF_LEVEL_9 if level >= 9 else []) + (FILES_OF_LEVEL_10 if level >= 10 else []):
         assert any(data.glob(f"broker-*/{kind}")), f"the data has no file like {kind}"
     if level >= 9:
-        assert_parts_are_apart(data)
+        assert_parts_are_apart(data, level)
     time.sleep(WAIT_MS / 1000)
 
 
-def write_level_9(binary: str, data: pathlib.Path) -> None:
+def source_of_links(binary: str, data: pathlib.Path, level: int) -> contextlib.AbstractContextManager[None]:
+    return stored_links.source(binary, data) if level >= 10 else contextlib.nullcontext()
+
+
+def write_parts(binary: str, data: pathlib.Path, level: int) -> None:
     stored_placement.declare()
     stored_groups.declare(WAIT_MS)
     stored_events.declare()
     stored_events.write_events("first")
+    if level >= 10:
+        for module in (stored_archive, stored_links, stored_outcomes, stored_queues):
+            module.declare()
+        stored_compacted.write(data)
+        stored_mqtt.write()
     take_snapshots_of_shards(data)
     for module in (stored_placement, stored_groups, stored_events):
         module.write(EARLY)
+    if level >= 10:
+        write_level_10(EARLY, data)
     take_snapshots_of_shards(data)
     with spare_broker.running(binary, data):
         stored_access.write(EARLY)
@@ -74,6 +99,14 @@ def write_level_9(binary: str, data: pathlib.Path) -> None:
             module.write(LATE)
         stored_placement.finish_moves()
     stored_placement.remove_spare_broker()
+    if level >= 10:
+        write_level_10(LATE, data)
+
+
+def write_level_10(part: str, data: pathlib.Path) -> None:
+    for module in (stored_links, stored_outcomes, stored_queues):
+        module.write(part)
+    stored_archive.write(part, data)
 
 
 def repeat_until_snapshot(data: pathlib.Path, group: int, write: Callable[[], object]) -> None:
@@ -110,11 +143,13 @@ def take_snapshots_of_shards(data: pathlib.Path) -> None:
     management("vhosts/filler", "DELETE")
 
 
-def assert_parts_are_apart(data: pathlib.Path) -> None:
+def assert_parts_are_apart(data: pathlib.Path, level: int) -> None:
     """Broker 1 has been a member of each shard throughout."""
     metadata, *shards = (file.read_bytes() for file in sorted(data.glob("broker-1/raft/snapshots/*.snapshot")))
     for text in ("early-app", "early-avro", "early-observed", "early-paused", "uid-early", "overrides", "moving_to", "moved_for", "cordoned",
                  "factors", "tokens", "sessions", "listeners", "applied", "failure_policies"):
+        assert text.encode() in metadata, f"the snapshot of the metadata lacks {text}"
+    for text in ("early-kafka", "early-rabbit", "early-running", "early-pcre", "early-job", "timeline") * (level >= 10):
         assert text.encode() in metadata, f"the snapshot of the metadata lacks {text}"
     assert any(b"early-uncertain" in snapshot for snapshot in shards), "no snapshot has the early events"
     assert not any(name in snapshot for snapshot in (metadata, *shards) for name in (b"late-zoned", b"late-holding", b"late-uncertain")), \
@@ -125,13 +160,25 @@ def read(binary: str, data: pathlib.Path, level: int) -> Contents:
     """Reads the running cluster of `data`, and changes it."""
     if level < 9:
         return dict(stored_kafka.read() | stored_amqp.read())
+    if level < 10:
+        return read_level_9(binary, data, [], [])
+    with stored_links.source(binary, data):
+        found = read_level_9(binary, data, [stored_outcomes.GROUP], stored_archive.READ_HERE + stored_outcomes.READ_HERE)
+        found = stored_queues.without_converted(found) | stored_archive.read() | stored_mqtt.read()
+        for module in (stored_links, stored_outcomes, stored_queues):
+            found |= module.read(PARTS)
+    return found
+
+
+def read_level_9(binary: str, data: pathlib.Path, more_groups: list[str], read_elsewhere: list[str]) -> Contents:
+    more_groups = stored_events.GROUPS + more_groups
     eventually(stored_groups.assert_settled)
     eventually(stored_events.assert_settled)
-    found: Contents = stored_kafka.read(stored_groups.GROUPS + stored_events.GROUPS, stored_groups.READ_HERE + stored_events.READ_HERE)
+    found: Contents = stored_kafka.read(stored_groups.GROUPS + more_groups, stored_groups.READ_HERE + stored_events.READ_HERE + read_elsewhere)
     found |= stored_amqp.read() | stored_access.read(PARTS) | stored_placement.read(PARTS)
     # The share consumers mostly wait.
     with concurrent.futures.ThreadPoolExecutor() as threads:
-        groups = threads.submit(stored_groups.read, PARTS, stored_events.GROUPS)
+        groups = threads.submit(stored_groups.read, PARTS, more_groups)
         found |= stored_events.read(PARTS)
         with spare_broker.running(binary, data):
             found |= stored_access.read_logins(PARTS) | groups.result()

@@ -13,6 +13,7 @@ from collections.abc import Iterator
 
 import pika
 import stored_amqp
+import stored_archive
 import stored_events
 import stored_groups
 import stored_kafka
@@ -181,6 +182,21 @@ def with_tls(binary: str, level: int) -> set[str]:
     with running_with_tls(binary):
         text = http(f"http://127.0.0.1:{ADMIN_PORT}/metrics").decode()
     return {item for item in series("admin /metrics", text) if "_certificate_" in item}
+
+
+def of_standby(binary: str, data: pathlib.Path, level: int) -> set[str]:
+    """The series of a standby that follows the backup of `data`."""
+
+    def exported() -> set[str]:
+        text = http(f"http://127.0.0.1:{ADMIN_PORT}/metrics").decode()
+        items = {item for item in series("admin /metrics", text) if "_standby_" in item}
+        assert items
+        return items
+
+    if level < 10:
+        return set()
+    with stored_archive.restoring(binary, data, "follow", "true"):
+        return eventually(exported)
 
 
 def metrics() -> set[str]:

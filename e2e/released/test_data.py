@@ -5,9 +5,13 @@ import urllib.request
 
 import contents
 import feature_level
+import pytest
 import stored
+import stored_amqp
+import stored_archive
 import stored_events
-from local_cluster import KAFKA, MANAGEMENT_PORT, admin, assert_preferred_members_lead, eventually, running, unpack
+import stored_kafka
+from local_cluster import ADMIN_PORT, KAFKA, MANAGEMENT_PORT, admin, amqp, assert_preferred_members_lead, eventually, http, running, unpack
 
 
 def assert_everything_is_found(binary, data, release, level):
@@ -17,6 +21,8 @@ def assert_everything_is_found(binary, data, release, level):
         eventually(lambda shard=shard: assert_members_are_equal(shard))
     wrong = stored.differences(contents.load(release / "contents.jsonl"), stored.read(binary, data, level), level)
     assert not wrong, "\n".join(wrong)
+    if level >= 10:
+        stored_archive.assert_backup_goes_on(binary, data)
 
 
 def assert_members_are_equal(shard):
@@ -46,6 +52,31 @@ def test_everything_is_found_after_a_raise_to_the_newest_level_and_a_restart(bin
     with running(binary, data, stored.config(level)):
         assert feature_level.levels(KAFKA)[0] == newest
         assert_everything_is_found(binary, data, release, level)
+
+
+def test_a_new_cluster_restores_the_backup_of_the_release(binary, release, level, tmp_path):
+    if level < 10:
+        pytest.skip("the release has no backup")
+    with stored_archive.restoring(binary, unpack(release / "data.tar.xz", tmp_path), "backup", stored_archive.BACKUP):
+        eventually(lambda: http(f"http://127.0.0.1:{ADMIN_PORT}/readyz"))
+        found = stored_kafka.read_records([("orders", 0), ("late-mirror", 0)]) | stored_archive.read_tiered()
+        compacted = stored_kafka.read_records([("balances", 0), ("balances-cleaned", 0)])
+        with amqp() as connection:
+            found |= stored_amqp.drain(connection, "classic", 4) | stored_amqp.drain(connection, "quorum-priority", 4)
+    restored = ("record orders-0 ", "record late-mirror-0 ", "tiered ", "message classic ", "message quorum-priority ")
+    everything = contents.load(release / "contents.jsonl")
+    recorded = {name: value for name, value in everything.items() if name.startswith(restored)}
+    # A restore marks messages as redelivered.
+    for value in recorded.values():
+        value.pop("redelivered", None)
+    assert contents.differences(recorded, found) == []
+    # The backup also has records that compaction has removed since.
+    assert newest_balances(compacted) == newest_balances(everything)
+
+
+def newest_balances(records):
+    values = {(name.split()[1], record["key"]): record["value"] for name, record in sorted(records.items()) if name.startswith("record balances")}
+    return {key: value for key, value in values.items() if value is not None}
 
 
 def test_receipts_are_compared_until_a_ledger_may_forget_them():

@@ -12,6 +12,8 @@ from local_cluster import BROKERS, unpack
 
 # The brokers that open the data fill these queues with dead letters.
 FILLED_LATER = {"expired", "early-routed", "late-routed"}
+# A dump has the messages of these topics, and not their records.
+STREAMS = {"stream", "protocols.early-amqp10-stream", "protocols.late-amqp10-stream"}
 
 
 def dump(binary: str, directory: pathlib.Path, *flags: Any, status: int = 0) -> str:
@@ -46,7 +48,7 @@ def test_a_dump_has_the_records_and_messages_that_clients_get(binary, release, t
     with_uncommitted = lines(binary, data, tmp_path / "uncommitted", "--uncommitted")
     wrong = []
     for name, expected in stored.items():
-        if (match := re.fullmatch(r"(uncommitted )?record (.+)-(\d+) (\d+)", name)) and match[2] != "stream":
+        if (match := re.fullmatch(r"(uncommitted )?record (.+)-(\d+) (\d+)", name)) and match[2] not in STREAMS:
             records = (with_uncommitted if match[1] else found).get(match[2], {})
             line = records.get((int(match[3]), int(match[4])))
             if any(header == "millrace-held-offset" for header, _ in expected["headers"] or []):
@@ -62,6 +64,8 @@ def test_a_dump_has_the_records_and_messages_that_clients_get(binary, release, t
         assert len(found[queue]) == sum(name.startswith(f"message {queue} ") for name in stored), queue
     if "message late-routed 00" in stored:
         assert [line["dead_letter"] for line in found["late-holding"].values()] == ["rejected"]
+    if "record protocols.late-amqp10-stream-0 000" in stored:
+        assert [line["properties"]["headers"] for line in found["late-amqp10-stream"].values()] == [{"unit": "bar"}]
     assert len(found.get("payments", {})) == sum(name.startswith("record payments-") for name in stored)
 
 

@@ -15,13 +15,15 @@ ROOT = HERE.parent.parent
 def test_nothing_that_was_released_is_gone(binary, release, level, tmp_path):
     recorded = set((release / "surface.txt").read_text().splitlines())
     unseen = recorded - surface_tree.offered(ROOT, recorded) - surface_served.with_tls(binary, level)
+    data = unpack(release / "data.tar.xz", tmp_path)
+    unseen -= surface_served.of_standby(binary, data, level)
 
     def assert_all_are_seen():
         unseen.difference_update(surface_served.metrics())
         assert not unseen, "released and now gone:\n" + "\n".join(sorted(unseen))
 
     # One series appears only after five seconds of the activity, so that begins first.
-    with running(binary, unpack(release / "data.tar.xz", tmp_path), stored.config(level)), surface_served.activity(level):
+    with running(binary, data, stored.config(level)), stored.source_of_links(binary, data, level), surface_served.activity(level):
         unseen -= surface_command.offered(binary, recorded) | surface_served.offered(binary, recorded)
         eventually(assert_all_are_seen)
 
