@@ -242,7 +242,7 @@ impl Replaying {
             let Some(delivery) = self.next(queue, wanted.min(round)).await? else {
                 // A chosen letter holds back the next one of its key.
                 if !self.step.is_empty() {
-                    self.take_step(queue, &mut sending, supervisor).await?;
+                    self.take_step(queue, &sending, supervisor).await?;
                     continue;
                 }
                 if keys.is_some() {
@@ -274,11 +274,11 @@ impl Replaying {
                     None => self.report.refused += 1,
                 }
                 self.kept.push(letter.receipt);
-            } else if self.add_to_step(letter, &sending) {
-                self.take_step(queue, &mut sending, supervisor).await?;
+            } else if self.add_to_step(letter, &mut sending).await {
+                self.take_step(queue, &sending, supervisor).await?;
             }
         };
-        self.take_step(queue, &mut sending, supervisor).await?;
+        self.take_step(queue, &sending, supervisor).await?;
         if let Some(reservation) = reservation {
             reservation.lock().end_run(is_at_end);
         }

@@ -117,7 +117,7 @@ descriptions:
   DELETE /v1/topics/{name}: Deletes a topic with its records. It refuses internal topics and those of ledgers.
   POST /v1/topics/{name}/delete: >-
     Deletes a topic on conditions. `?if_empty` requires that it has no records. `?if_unused` requires that no queue and no
-    group with members reads it. A record that is written during the check is deleted too.
+    group with members reads it. From feature level 11, either a concurrent write or the deletion is refused.
   GET /v1/topics/{name}/offsets: The start and end offsets of each partition.
   POST /v1/topics/{name}/records: >-
     Produces up to 10,000 records with 320,000 headers in all. A repeated request writes them again. With `?partial`, the records before an invalid one are

@@ -50,7 +50,6 @@ def numbers(cluster, queue):
         ("move", "quorum", [0, 1, 2], 50),
         ("replay", "classic", [0, 1, 2], 50),
         ("move", "classic", [0, 0], 50),
-        # Above 50 a second, a job does not wait for each confirm.
         ("replay", "quorum", [0, 0], 100),
         ("drop", "quorum", [0, 0], 100),
     ],

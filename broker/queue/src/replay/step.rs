@@ -15,8 +15,8 @@ use crate::{Error, Outcome};
 const LETTERS_MAX: usize = 512;
 const BYTES_MAX: usize = 4 << 20;
 /// A step of a replay with a rate has the letters of this many seconds.
-const SECONDS: f64 = 0.25;
-/// At this pause between two letters or a longer one, the replay waits for each confirm.
+const SECONDS: f64 = 0.1;
+/// At this pause between two letters or a longer one, a move does not read ahead.
 const SLOW: Duration = Duration::from_millis(20);
 /// A queue has taken back the deliveries of a dead broker by then.
 const RETURN_TIMEOUT: Duration = Duration::from_secs(15);
@@ -49,12 +49,7 @@ impl Sending {
                 .rate
                 .filter(|_| pace.is_some())
                 .map_or(most, of_rate),
-            // A slow replay must not leave confirmed letters unacknowledged for long.
-            open_max: if may_overtake || is_slow {
-                0
-            } else {
-                UNDER_WAY_MAX
-            },
+            open_max: if may_overtake { 0 } else { UNDER_WAY_MAX },
             pace,
             is_slow,
         }
@@ -80,8 +75,15 @@ impl Replaying {
         Ok(())
     }
 
-    /// Returns whether the step is full.
-    pub(super) fn add_to_step(&mut self, letter: Letter, sending: &Sending) -> bool {
+    /// Waits until the letter is due. Returns whether the step is full.
+    pub(super) async fn add_to_step(&mut self, letter: Letter, sending: &mut Sending) -> bool {
+        if let Some(due) = sending
+            .pace
+            .as_mut()
+            .and_then(|pace| pace.next(Instant::now()))
+        {
+            sleep_until(due).await;
+        }
         self.step_bytes += letter.message.size();
         self.step.push_back(letter);
         self.step.len() >= sending.letters_max || self.step_bytes >= BYTES_MAX
@@ -90,7 +92,7 @@ impl Replaying {
     pub(super) async fn take_step(
         &mut self,
         queue: &Arc<Queue>,
-        sending: &mut Sending,
+        sending: &Sending,
         supervisor: Option<&dyn Supervisor>,
     ) -> Result<(), Error> {
         if self.step.is_empty() {
@@ -122,18 +124,11 @@ impl Replaying {
     async fn send_step(
         &mut self,
         queue: &Queue,
-        sending: &mut Sending,
+        sending: &Sending,
         supervisor: Option<&dyn Supervisor>,
     ) -> Result<(), Error> {
         let moves_to = supervisor.and_then(Supervisor::moves_to);
         while !self.step.is_empty() && (moves_to.is_none() || self.report.refused == 0) {
-            if let Some(due) = sending
-                .pace
-                .as_mut()
-                .and_then(|pace| pace.next(Instant::now()))
-            {
-                sleep_until(due).await;
-            }
             let is_cancelled = supervisor.is_some_and(Supervisor::is_cancelled);
             let Some(letter) = self.step.pop_front_if(|_| !is_cancelled) else {
                 break;
