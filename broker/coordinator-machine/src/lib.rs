@@ -30,6 +30,7 @@
 mod command;
 mod config;
 mod copy;
+mod deletion;
 mod draft;
 mod inspect;
 mod join;

@@ -31,6 +31,8 @@ pub enum Record {
         group: GroupId,
         value: Option<super::Resets>,
     },
+    /// The deletion of a share group has begun, or has ended. Needs level 11.
+    Deletion { group: GroupId, is_pending: bool },
     /// A record of a consumer group or a share group.
     Modern {
         group: GroupId,

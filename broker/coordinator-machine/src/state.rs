@@ -20,6 +20,7 @@ pub struct State {
     pub(super) groups: BTreeMap<GroupId, Group>,
     pending: Pending,
     pub(super) resets: BTreeMap<GroupId, super::Resets>,
+    pub(super) deleting: BTreeSet<GroupId>,
     /// When each group has something due next, and the same by group.
     due: BTreeSet<(i64, GroupId)>,
     due_of: BTreeMap<GroupId, i64>,
@@ -60,6 +61,7 @@ impl State {
             groups: BTreeMap::new(),
             pending: Pending::default(),
             resets: BTreeMap::new(),
+            deleting: BTreeSet::new(),
             due: BTreeSet::new(),
             due_of: BTreeMap::new(),
         }
@@ -94,9 +96,10 @@ impl State {
         let mut exists = self.groups.contains_key(&decision.group);
         for record in &decision.records {
             match record {
-                Record::Offset { .. } | Record::PendingOffset { .. } | Record::Resets { .. } => {
-                    self.apply(record)
-                }
+                Record::Offset { .. }
+                | Record::PendingOffset { .. }
+                | Record::Resets { .. }
+                | Record::Deletion { .. } => self.apply(record),
                 Record::Group { value, .. } => exists = value.is_some(),
                 // A decision writes such records only to remove the group.
                 Record::Modern { entry, .. } => exists &= *entry != Entry::Epoch(None),
@@ -164,6 +167,11 @@ impl State {
                 value: Some(resets),
             } => drop(self.resets.insert(group.clone(), resets.clone())),
             Record::Resets { group, value: None } => drop(self.resets.remove(group)),
+            Record::Deletion {
+                group,
+                is_pending: true,
+            } => drop(self.deleting.insert(group.clone())),
+            Record::Deletion { group, .. } => drop(self.deleting.remove(group)),
             Record::Modern { group, kind, entry } => {
                 if !entry.is_tombstone() {
                     self.groups.entry(group.clone()).or_default();

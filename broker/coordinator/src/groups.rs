@@ -1,9 +1,13 @@
 //! The machine of groups on the coordinator runtime: one [`State`] for each partition of `__consumer_offsets`.
 
-use std::collections::BTreeSet;
-use std::sync::Arc;
+mod closing;
 
-use broker_coordinator_machine::{Command, Context, GroupId, Record, Reply, State, Ticket};
+use std::collections::{BTreeSet, HashMap};
+use std::sync::{Arc, Weak};
+
+use broker_coordinator_machine::{
+    Command, Context, GroupId, Outcome, Record, Reply, State, Ticket,
+};
 use machine::metadata::image::Image;
 use model::TopicId;
 use model::batch::txn::{Marker, Producer};
@@ -11,7 +15,8 @@ use prometheus_client::metrics::counter::Counter;
 
 use super::cluster::{Timeouts, View};
 use super::runtime::{Gone, Machine, Step, Unreadable};
-use super::{Config, record};
+use super::share_hook::AttachedState;
+use super::{Config, Unavailable, record};
 
 pub const TOPIC: &str = "__consumer_offsets";
 
@@ -19,27 +24,36 @@ pub(crate) struct Groups {
     pub(crate) state: State,
     timeouts: Timeouts,
     evicted_producers: Counter,
+    share_state: AttachedState,
+    /// The share groups that take no members while one of their holders lives.
+    closed: HashMap<GroupId, Vec<Weak<()>>>,
 }
 
 pub(crate) enum Input {
     Group(Command),
     /// Ends a transaction in every group of the partition.
     Marker(Marker),
+    /// Keeps members out of a share group while the holder lives.
+    Close(Weak<()>),
+    /// The end of an attempt to delete a share group's state, with the ticket of the deletion.
+    StateDeleted(Ticket, Result<(), Unavailable>),
 }
 
 impl Machine for Groups {
     const TOPIC: &'static str = TOPIC;
 
     /// The counter is that of evicted producers.
-    type Settings = (Config, Counter);
+    type Settings = (Config, Counter, AttachedState);
     type Command = Input;
     type Reply = Reply;
 
-    fn new((config, evicted_producers): &Self::Settings) -> Self {
+    fn new((config, evicted_producers, share_state): &Self::Settings) -> Self {
         Self {
             state: State::new(config.group.clone()),
             timeouts: config.timeouts.clone(),
             evicted_producers: evicted_producers.clone(),
+            share_state: share_state.clone(),
+            closed: HashMap::new(),
         }
     }
 
@@ -86,11 +100,22 @@ impl Machine for Groups {
         });
         let gone = self.deleted_topics(&step.image());
         self.forget(&gone, step);
+        for group in self.state.deletions() {
+            self.delete_state(group, step.ticket(), step);
+        }
     }
 
     fn run(&mut self, group: &GroupId, ticket: Ticket, input: Input, step: &mut Step<Self>) {
         match input {
+            Input::Group(command) if self.is_closed_to(group, &command) => {
+                step.refuse(ticket, Unavailable::Loading);
+            }
+            Input::Group(Command::Delete) => self.delete(group, ticket, step),
             Input::Group(command) => self.decide(group, ticket, command, step),
+            Input::Close(holder) => self.close(group, ticket, holder, step),
+            Input::StateDeleted(deletion, result) => {
+                self.end_deletion(group, deletion, result, step)
+            }
             Input::Marker(marker) => {
                 let result = self.state.check_marker(marker);
                 if result.is_ok() {
@@ -147,21 +172,7 @@ impl Groups {
             cluster,
         };
         let decision = self.state.run(group, ticket, command, context);
-        for record in &decision.records {
-            match (record::encode(record), record) {
-                (Ok((key, value)), Record::PendingOffset { producer, .. }) => {
-                    step.write_in_transaction(*producer, &key, value.as_deref());
-                }
-                (Ok((key, value)), _) => step.write(&key, value.as_deref()),
-                // Every text came in by the same protocol with the same limits.
-                (Err(error), _) => {
-                    tracing::error!(%group, %error, "a group's record cannot be written")
-                }
-            }
-        }
-        for (ticket, reply) in decision.replies {
-            step.reply(ticket, reply);
-        }
+        carry_out(group, decision, step);
     }
 
     fn decide_for_all(&mut self, command: &Command, step: &mut Step<Self>) {
@@ -192,5 +203,28 @@ impl Groups {
             }
         }
         gone.into_iter().collect()
+    }
+}
+
+fn carry_out(group: &GroupId, outcome: Outcome, step: &mut Step<Groups>) {
+    write(group, &outcome.records, step);
+    for (ticket, reply) in outcome.replies {
+        step.reply(ticket, reply);
+    }
+}
+
+fn write(group: &GroupId, records: &[Record], step: &mut Step<Groups>) {
+    for record in records {
+        match (record::encode(record), record) {
+            (_, Record::Deletion { .. }) if step.image().level < closing::DELETION_LEVEL => {}
+            (Ok((key, value)), Record::PendingOffset { producer, .. }) => {
+                step.write_in_transaction(*producer, &key, value.as_deref());
+            }
+            (Ok((key, value)), _) => step.write(&key, value.as_deref()),
+            // Every text came in by the same protocol with the same limits.
+            (Err(error), _) => {
+                tracing::error!(%group, %error, "a group's record cannot be written")
+            }
+        }
     }
 }

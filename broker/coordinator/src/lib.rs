@@ -51,10 +51,11 @@ pub use metrics::is_dead_letter;
 pub use offsets::{Existing, ResetError, is_start_from};
 pub use partitions::{by_topic, of_topic};
 pub use retry::retry_while_unavailable;
-pub use share_hook::ShareState;
+pub use share_hook::{ClosedGroup, ShareState};
 
 use groups::{Groups, Input};
 use runtime::Runtime;
+use share_hook::AttachedState;
 
 /// Why a coordinator did not answer. The request may or may not have had its effect; clients ask again.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -90,7 +91,7 @@ struct Inner {
     groups: Runtime<Groups>,
     /// The newest measure of lag, and who waits for the next.
     report: watch::Sender<Arc<Report>>,
-    share_state: std::sync::OnceLock<Arc<dyn ShareState>>,
+    share_state: AttachedState,
     leaders: std::sync::OnceLock<partition::leaders::Leaders>,
     offset_source: std::sync::OnceLock<std::sync::Weak<dyn OffsetSource>>,
 }
@@ -104,8 +105,13 @@ impl Coordinators {
         mesh: Mesh,
         telemetry: &Telemetry,
     ) -> Self {
+        let share_state = AttachedState::default();
         let groups = Runtime::start(
-            (config.clone(), metrics::evicted_producers(telemetry)),
+            (
+                config.clone(),
+                metrics::evicted_producers(telemetry),
+                share_state.clone(),
+            ),
             config.options(),
             metadata.clone(),
             roster.clone(),
@@ -117,7 +123,7 @@ impl Coordinators {
             mesh: mesh.clone(),
             groups,
             report: watch::Sender::default(),
-            share_state: std::sync::OnceLock::new(),
+            share_state,
             leaders: std::sync::OnceLock::new(),
             offset_source: std::sync::OnceLock::new(),
         }));
@@ -133,9 +139,6 @@ impl Coordinators {
     /// Has the group's coordinator, if that is this broker, carry out `command`. A refusal by the group
     /// is a [`Reply`]. Joins and syncs are answered when the group is ready.
     pub async fn submit(&self, group: &GroupId, command: Command) -> Result<Reply, Unavailable> {
-        if matches!(command, Command::Delete) {
-            self.before_delete(group).await?;
-        }
         if copied::is_join(&command) {
             self.before_join(group).await?;
         }

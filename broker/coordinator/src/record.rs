@@ -20,6 +20,8 @@ use model::TopicId;
 const OFFSET_LEGACY: i16 = 0;
 const OFFSET: i16 = 1;
 const GROUP: i16 = 2;
+/// Kafka has no such record. The rest of the key is the group id, and the value is only a version.
+const DELETION: i16 = 10_001;
 
 const OFFSET_VALUE: i16 = 4;
 const OFFSET_VALUE_WITH_EXPIRY: i16 = 1;
@@ -46,6 +48,10 @@ pub(super) fn encode(record: &Record) -> Result<(Bytes, Option<Bytes>), EncodeEr
         Record::Offset { key, value } => encode_offset_record(key, value.as_ref()),
         Record::PendingOffset { key, value, .. } => encode_offset_record(key, Some(value)),
         Record::Resets { group, value } => Ok(resets::encode(group, value.as_ref())),
+        Record::Deletion { group, is_pending } => Ok((
+            [&DELETION.to_be_bytes(), group.as_bytes()].concat().into(),
+            is_pending.then(|| Bytes::from_static(&[0, 0])),
+        )),
         Record::Modern { group, kind, entry } => modern::encode(group, *kind, entry),
         Record::Group { group, value } => {
             let wire = group_metadata_record::Key {
@@ -97,6 +103,10 @@ pub(super) fn decode(
                 value,
             }))
         }
+        DELETION => Ok(Some(Record::Deletion {
+            group: String::from_utf8_lossy(&key).into(),
+            is_pending: value.is_some(),
+        })),
         resets::KIND => resets::decode(&key, value).map(Some),
         _ => modern::decode(kind, key, value),
     }

@@ -24,8 +24,9 @@ pub async fn coordinators(metadata: metadata::Handle) -> Coordinators {
         },
         ..Config::default()
     };
+    let share_state = super::AttachedState::default();
     let groups = Runtime::in_memory(
-        (config.clone(), Default::default()),
+        (config.clone(), Default::default(), share_state.clone()),
         config.options(),
         metadata.clone(),
     )
@@ -38,7 +39,7 @@ pub async fn coordinators(metadata: metadata::Handle) -> Coordinators {
         mesh: Mesh::alone(this),
         groups,
         report: tokio::sync::watch::Sender::default(),
-        share_state: std::sync::OnceLock::new(),
+        share_state,
         leaders: std::sync::OnceLock::new(),
         offset_source: std::sync::OnceLock::new(),
     }))

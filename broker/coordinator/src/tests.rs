@@ -16,6 +16,7 @@ use uuid::Uuid;
 
 use super::*;
 
+mod closing;
 mod declared;
 
 const TOPIC: TopicId = TopicId(Uuid::from_u128(7));

@@ -4,7 +4,7 @@ use std::sync::Weak;
 use std::time::Duration;
 
 use broker_coordinator::runtime::Runtime;
-use broker_coordinator::{ShareState, Unavailable};
+use broker_coordinator::{ClosedGroup, ShareState, Unavailable};
 use broker_coordinator_machine::GroupId;
 use broker_coordinator_machine::share::{Command, HeldCount, Reply, Summary};
 use futures::future::BoxFuture;
@@ -46,7 +46,9 @@ impl Shares {
         starts: Vec<(TopicPartition, i64)>,
     ) -> Result<(), Unavailable> {
         self.0.stores.ensure_topic().await?;
-        self.change(group, Command::Alter(starts)).await.map(drop)
+        let closed = self.0.groups.close_share_group(group).await?;
+        let altered = self.change(group, Command::Alter(starts), Some(closed));
+        altered.await.map(drop)
     }
 
     /// Returns the share partitions that were deleted.
@@ -58,13 +60,17 @@ impl Shares {
         group: &GroupId,
         topics: Vec<TopicId>,
     ) -> Result<Vec<Summary>, Unavailable> {
-        self.change(group, Command::DeleteTopics(topics)).await
+        let closed = self.0.groups.close_share_group(group).await?;
+        self.change(group, Command::DeleteTopics(topics), Some(closed))
+            .await
     }
 
     /// # Errors
     /// [`Unavailable::NotAvailable`]. The state may have been deleted.
     pub async fn delete_state(&self, group: &GroupId) -> Result<(), Unavailable> {
-        self.change(group, Command::DeleteGroup).await.map(drop)
+        self.change(group, Command::DeleteGroup, None)
+            .await
+            .map(drop)
     }
 
     /// The partitions in which the group has held records.
@@ -78,15 +84,30 @@ impl Shares {
         }
     }
 
-    async fn change(&self, group: &GroupId, command: Command) -> Result<Vec<Summary>, Unavailable> {
+    async fn change(
+        &self,
+        group: &GroupId,
+        command: Command,
+        closed: Option<ClosedGroup>,
+    ) -> Result<Vec<Summary>, Unavailable> {
         let (shares, group) = (self.clone(), group.clone());
         // The unload must follow even if the client disconnects.
         let changed = tokio::spawn(async move {
-            let changed = shares.administer(&group, command).await;
-            shares.unload_everywhere(&group).await;
+            let changed = shares.administer_and_unload(&group, command).await;
+            drop(closed);
             changed
         });
         changed.await.unwrap_or(Err(Unavailable::NotAvailable))
+    }
+
+    async fn administer_and_unload(
+        &self,
+        group: &GroupId,
+        command: Command,
+    ) -> Result<Vec<Summary>, Unavailable> {
+        let changed = self.administer(group, command).await;
+        self.unload_everywhere(group).await;
+        changed
     }
 
     async fn administer(
@@ -122,7 +143,8 @@ impl ShareState for StateHandle {
         let shares = self.0.upgrade().map(Shares);
         Box::pin(async move {
             let shares = shares.ok_or(Unavailable::NotAvailable)?;
-            shares.delete_state(&group).await
+            let deleted = shares.administer_and_unload(&group, Command::DeleteGroup);
+            deleted.await.map(drop)
         })
     }
 

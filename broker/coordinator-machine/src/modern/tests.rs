@@ -187,6 +187,7 @@ impl World {
                 }
                 Record::Group { .. } => "classic".to_owned(),
                 Record::Resets { .. } => "resets".to_owned(),
+                Record::Deletion { .. } => "deletion".to_owned(),
                 Record::Modern { kind, entry, .. } => {
                     let name: &str = match entry {
                         Entry::Epoch(_) | Entry::TargetEpoch(_) => "",

@@ -396,7 +396,7 @@ fn commit(spec: &str, words: &Words<'_>) -> CommitPartition {
 
 fn print_record(record: &Record) -> String {
     match record {
-        Record::Resets { .. } => format!("{record:?}"),
+        Record::Resets { .. } | Record::Deletion { .. } => format!("{record:?}"),
         Record::Offset { key, value } => {
             let value = value
                 .as_ref()

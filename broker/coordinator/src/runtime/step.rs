@@ -108,6 +108,14 @@ impl<M: Machine> Step<M> {
         }
     }
 
+    /// Tells the client at once to ask again.
+    pub fn refuse(&mut self, ticket: Ticket, why: Unavailable) {
+        if let Some(answer) = self.waiting.remove(&ticket) {
+            // The client may have gone away.
+            let _gone = answer.send(Err(why));
+        }
+    }
+
     /// Starts `work` once every record that was written before this call is committed. If it yields a command, the machine
     /// runs that for `key`. The work is dropped with the machine, so [`Machine::lead`] must start it again.
     pub fn after_commit(

@@ -124,6 +124,7 @@ pub(super) async fn delete(
     Params(options): Params<DeleteOptions>,
 ) -> Result<StatusCode, Failure> {
     let Some(policy) = api.image().failure_policies.get(id.as_str()).cloned() else {
+        delete_abandoned_state(&api, &id).await?;
         return Ok(StatusCode::NO_CONTENT);
     };
     // A ledger would keep the events of deleted retries pending, and suppress their copies for good.
@@ -156,6 +157,8 @@ pub(super) async fn delete(
     api.submit(command(&id, None)).await?;
     if policy.feeds_inbox() {
         delete_share_state(&api, &id).await?;
+    } else if !policy.is_share {
+        delete_abandoned_state(&api, &id).await?;
     }
     Ok(StatusCode::NO_CONTENT)
 }
@@ -243,6 +246,25 @@ async fn delete_share_state(api: &Api, id: &str) -> Result<(), Failure> {
         .delete_state(&id.into())
         .await
         .map_err(|_| unanswered("delete the state of the group's inbox"))
+}
+
+/// Deletes the state of an inbox that an interrupted request has left. A later share group of that name would inherit it.
+async fn delete_abandoned_state(api: &Api, id: &str) -> Result<(), Failure> {
+    let (shares, group) = (api.parts.dead_letters.shares(), id.into());
+    let state = shares.offsets(&group).await;
+    if state
+        .map_err(|_| unanswered("read the state of the group's inbox"))?
+        .is_empty()
+    {
+        return Ok(());
+    }
+    match shares.ask_status(&group).await {
+        Some(ShareGroupStatus::Absent | ShareGroupStatus::OtherType) => {
+            delete_share_state(api, id).await
+        }
+        Some(_) => Ok(()),
+        None => Err(unanswered("tell the group's type")),
+    }
 }
 
 fn unanswered(task: &str) -> Failure {

@@ -29,6 +29,7 @@ impl Running {
                     ..crate::Config::default()
                 },
                 Default::default(),
+                Default::default(),
             ),
             sweep_every: Duration::from_secs(600),
         };
