@@ -11,6 +11,7 @@
 
 mod acknowledge;
 mod acquire;
+mod backlogs;
 mod feed;
 mod handling;
 mod held;
@@ -31,7 +32,7 @@ pub use acquire::{Acquire, Acquired, Extent};
 pub use feed::{Feed, inbox_producer};
 pub(crate) use handling::backoff_ms;
 pub use handling::{Handling, Key, Park, Tiers};
-pub use held::{Failure, NAME_BYTES_MAX, ParkedKey, Resolution};
+pub use held::{Deletion, Failure, NAME_BYTES_MAX, ParkedKey, Resolution};
 pub use holding::Busy;
 pub use pages::Page;
 pub use partition::{DeadLetters, Rules, SharePartition, Tally};

@@ -241,10 +241,7 @@ impl Cursor {
             partition.follow_log_start(progress.log_start.0, &settings.rules);
             partition.next_offset(&settings.rules)
         });
-        let (limit, end) = match settings.reads_committed {
-            true => (Limit::LastStable, progress.last_stable_offset),
-            false => (Limit::HighWatermark, progress.readable_end),
-        };
+        let (limit, end) = readable(settings, &progress);
         let Some(from) = next.flatten().filter(|from| *from < end.0) else {
             return Ok(None);
         };
@@ -287,6 +284,14 @@ impl Cursor {
             batches,
             data,
         }))
+    }
+}
+
+/// The limit of the group's reads, and its offset.
+fn readable(settings: &Settings, progress: &Progress) -> (Limit, Offset) {
+    match settings.reads_committed {
+        true => (Limit::LastStable, progress.last_stable_offset),
+        false => (Limit::HighWatermark, progress.readable_end),
     }
 }
 

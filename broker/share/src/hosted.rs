@@ -11,6 +11,7 @@ use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, timeout_at};
 
 use crate::Error;
+use crate::losses::Losses;
 use crate::metrics::Metrics;
 
 pub(crate) struct Hosted {
@@ -31,6 +32,7 @@ pub(crate) struct Hosted {
     /// The mean size of a record in the last read. 0 before the first.
     pub(crate) record_bytes: AtomicUsize,
     metrics: Metrics,
+    losses: Arc<Losses>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -55,6 +57,7 @@ impl Hosted {
         partition: TopicPartition,
         leader_epoch: Epoch,
         metrics: Metrics,
+        losses: Arc<Losses>,
     ) -> Self {
         Self {
             group,
@@ -68,6 +71,7 @@ impl Hosted {
             admitting: tokio::sync::Mutex::default(),
             record_bytes: AtomicUsize::new(0),
             metrics,
+            losses,
         }
     }
 
@@ -99,6 +103,9 @@ impl Hosted {
         let tally = partition.take_tally();
         drop(state);
         self.metrics.count(&tally);
+        if tally.lost > 0 {
+            self.losses.count(&self.group, self.partition, tally.lost);
+        }
         if is_changed {
             self.changes.send_replace(());
         }

@@ -13,13 +13,16 @@
 
 #![forbid(unsafe_code)]
 
+mod compaction;
 mod cursor;
 mod dead_letters;
 mod decoded;
 mod driver;
 mod frame;
+mod guard;
 mod hosted;
 mod inbox;
+mod losses;
 mod marks;
 mod metrics;
 mod offsets;
@@ -58,6 +61,7 @@ use tokio_util::sync::CancellationToken;
 pub use self::cursor::{Budget, Cursor, Fetched};
 pub use self::hosted::Applied;
 use self::hosted::Hosted;
+use self::losses::Losses;
 use self::metrics::Metrics;
 pub use self::originals::size_bytes;
 pub use self::outcomes::{Outcomes, OutcomesListener};
@@ -129,6 +133,7 @@ struct Inner {
     decoded: decoded::Decoded,
     outcomes_listener: std::sync::OnceLock<OutcomesListener>,
     metrics: Metrics,
+    losses: Arc<Losses>,
 }
 
 impl Shares {
@@ -155,6 +160,7 @@ impl Shares {
             decoded: decoded::Decoded::default(),
             outcomes_listener: std::sync::OnceLock::new(),
             metrics: Metrics::default(),
+            losses: Arc::new(Losses::new(metadata.clone())),
             config,
             metadata,
             roster,
@@ -170,7 +176,7 @@ impl Shares {
             .attach_share_state(Arc::new(offsets::StateHandle(Arc::downgrade(&shares.0))));
         metrics::register(telemetry, &shares.0);
         tokio::spawn(inbox::supervise(Arc::downgrade(&shares.0)));
-        tokio::spawn(retention::supervise(Arc::downgrade(&shares.0)));
+        tokio::spawn(guard::supervise(Arc::downgrade(&shares.0)));
         shares
     }
 
@@ -204,6 +210,7 @@ impl Shares {
                     partition,
                     epoch,
                     self.0.metrics.clone(),
+                    self.0.losses.clone(),
                 ));
                 all.insert(key, hosted.clone());
                 tokio::spawn(driver::run(self.clone(), hosted.clone()));

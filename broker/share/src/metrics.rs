@@ -11,7 +11,7 @@ use parking_lot::Mutex;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric};
 use prometheus_client::metrics::MetricType;
-use prometheus_client::metrics::counter::Counter;
+use prometheus_client::metrics::counter::{ConstCounter, Counter};
 use prometheus_client::metrics::gauge::ConstGauge;
 
 use crate::Inner;
@@ -34,7 +34,7 @@ pub(crate) struct Metrics {
     pub(crate) write_failures: Counter,
     pub(crate) dead_letters: Counter,
     pub(crate) dead_letter_failures: Counter,
-    /// The group for which the retention of a partition waits.
+    /// The group for which the retention or the compaction of a partition waits.
     pub(crate) retention_waits: Arc<Mutex<HashMap<TopicPartition, GroupId>>>,
 }
 
@@ -51,6 +51,7 @@ impl Metrics {
             renewed,
             expired,
             exhausted,
+            lost: _,
         } = *tally;
         let counts = [
             acquired, accepted, released, rejected, renewed, expired, exhausted,
@@ -109,6 +110,14 @@ impl Collector for Gauges {
             counter.encode(family.encode_family(&[("event", *event)])?)?;
         }
 
+        let help = "Records that left the log before the group finished them, and that have no dead letter.";
+        let mut family =
+            encoder.encode_descriptor("lost_records", help, None, MetricType::Counter)?;
+        for (group, topic, lost) in inner.losses.list(&inner.metadata.image()) {
+            ConstCounter::new(lost)
+                .encode(family.encode_family(&[("group", group), ("topic", topic)])?)?;
+        }
+
         let hosted: Vec<_> = inner.hosted.read().values().cloned().collect();
         let totals = [
             (
@@ -157,7 +166,7 @@ impl Collector for Gauges {
             ),
             (
                 "retention_waiting_partitions",
-                "Partitions whose retention waits for the dead letters of a group.",
+                "Partitions whose retention or compaction waits for the dead letters of a group.",
             ),
         ];
         for (n, (name, help)) in by_group.into_iter().enumerate() {

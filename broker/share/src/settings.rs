@@ -8,8 +8,12 @@ use broker_config::effective::with_layers;
 use broker_coordinator_machine::GroupId;
 use broker_coordinator_machine::share::{Handling, Key, Park, Reset, Rules, Tiers};
 use machine::metadata::failure::{GUARD_LEVEL, Policy};
+use machine::metadata::feature::Level;
 use machine::metadata::group;
 use machine::metadata::image::{ConfigResource, Image};
+
+/// From this level on every broker knows the pages of backlogs.
+const BACKLOG_LEVEL: Level = Level(11);
 
 #[derive(Clone, Debug)]
 pub struct Settings {
@@ -133,6 +137,7 @@ fn handling(policy: &Policy, image: &Image) -> Handling {
         }),
         held_max: policy.held_max as usize,
         has_placeholders: image.level >= GUARD_LEVEL,
+        stores_backlogs: image.level >= BACKLOG_LEVEL,
     }
 }
 

@@ -9,6 +9,7 @@ spec:
     offsets.topic.num.partitions: 3
     share.coordinator.state.topic.num.partitions: 3
     group.initial.rebalance.delay.ms: 0
+    log.cleaner.backoff.ms: 500
     log.retention.check.interval.ms: 500
     millrace.lag.interval.ms: 500
     millrace.wal.file.bytes: 4194304

@@ -85,17 +85,12 @@ func (s *scene) reasons() (reasons []string) {
 // expireBelow lets retention delete all records of the source, which ends at `end`.
 func (s *scene) expireBelow(end int) {
 	admin := kadm.NewClient(s.producer)
-	retain := func(ms string) {
-		altered, err := admin.AlterTopicConfigs(s.ctx, []kadm.AlterConfig{{Name: "retention.ms", Value: &ms}}, s.name)
-		s.must(err)
-		s.must(altered[0].Err)
-	}
-	retain("1")
+	s.configure("retention.ms", "1")
 	s.await("the start of the log", func() any {
 		starts, _ := admin.ListStartOffsets(s.ctx, s.name)
 		return starts[s.name][0].Offset
 	}, end)
-	retain("-1")
+	s.configure("retention.ms", "-1")
 }
 
 func TestParkedKeysAreReleasedSkippedAndDiscarded(t *testing.T) {

@@ -15,6 +15,8 @@ pub struct Handling {
     pub held_max: usize,
     /// A key stays parked when the log loses its records. Needs level 10.
     pub has_placeholders: bool,
+    /// The next leader knows the keys whose failed record retention has reached. Needs level 11.
+    pub stores_backlogs: bool,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -45,6 +47,7 @@ impl Handling {
         park: None,
         held_max: 10_000,
         has_placeholders: false,
+        stores_backlogs: false,
     };
 }
 

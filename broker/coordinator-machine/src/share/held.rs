@@ -16,7 +16,7 @@ mod parking;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-pub use self::expiry::NAME_BYTES_MAX;
+pub use self::expiry::{Deletion, NAME_BYTES_MAX};
 pub use self::parking::{ParkedKey, Resolution};
 use super::handling::{Key, backoff_ms};
 use super::pages::{ERROR_BYTES_MAX, Entry, Pages, Stage};
@@ -52,8 +52,6 @@ pub(super) struct Held {
     waiting: BTreeSet<(i64, i64)>,
     parked: BTreeSet<(i64, i64)>,
     pub(super) dead: BTreeSet<i64>,
-    /// The keys of the records that have become dead letters for the coming deletion.
-    expired_keys: BTreeSet<Key>,
     /// The latest time that a caller has given.
     pub(super) now_ms: i64,
 }

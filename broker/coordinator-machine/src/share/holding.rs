@@ -76,7 +76,7 @@ impl SharePartition {
                 break;
             }
             room -= 1;
-            self.held.insert(offset, key, deliveries);
+            self.held.admit(offset, key, deliveries);
         }
         self.pass_over(read);
     }
@@ -119,7 +119,15 @@ impl SharePartition {
         }
     }
 
-    /// Ends a delivery. Without a failure the record is finished, as is one that the log no longer has.
+    /// Gives up a taken record that the log no longer has.
+    pub fn lose(&mut self, member: &str, offset: i64) {
+        if self.held.is_locked_by(offset, member) {
+            self.tally.lost += 1;
+            self.held.finish(offset);
+        }
+    }
+
+    /// Ends a delivery. Without a failure the record is finished.
     pub fn settle(
         &mut self,
         member: &str,

@@ -9,11 +9,13 @@
 //!
 //! Pages with negative numbers hold *placeholders*. A placeholder keeps a key parked whose failed record has left the log.
 //! It has the form of a record, followed by the length of the key's text as a u16, and that text.
+//! The last negative numbers hold [`Backlogs`].
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::{Buf, BufMut, Bytes};
 
+use super::backlogs::{Backlog, Backlogs};
 use super::handling::Key;
 use crate::letter::Cause;
 
@@ -67,6 +69,7 @@ pub(super) struct Pages {
     /// The first bytes of each placeholder's key.
     pub(super) names: BTreeMap<i64, Box<[u8]>>,
     pub(super) marks: Bytes,
+    pub(super) backlogs: Backlogs,
     changed: BTreeSet<i64>,
     len: usize,
     /// Rises with each change of the stored form.
@@ -115,6 +118,10 @@ impl Pages {
         for page in stored {
             if page.is_marks() {
                 pages.marks = page.bytes.clone();
+                continue;
+            }
+            if Backlogs::owns_page(page.number()) {
+                pages.backlogs.load(&page.bytes);
                 continue;
             }
             let mut bytes = &page.bytes[..];
@@ -206,6 +213,17 @@ impl Pages {
         }
     }
 
+    /// `None` removes the key's backlog.
+    pub(super) fn set_backlog(&mut self, key: Key, backlog: Option<Backlog>, is_stored: bool) {
+        let before = match backlog {
+            Some(backlog) => self.backlogs.0.insert(key, backlog),
+            None => self.backlogs.0.remove(&key),
+        };
+        if is_stored && before != backlog {
+            self.touch(Backlogs::page_of(key) << SLOT_BITS);
+        }
+    }
+
     pub(super) fn take_changed(&mut self) -> Vec<Page> {
         std::mem::take(&mut self.changed)
             .into_iter()
@@ -220,6 +238,9 @@ impl Pages {
                 bytes: self.marks.clone(),
                 ..Page::removal(MARKS)
             };
+        }
+        if Backlogs::owns_page(number) {
+            return self.backlogs.encode(number);
         }
         let Some(entries) = self.pages.get(&number) else {
             return Page::removal(number);

@@ -59,6 +59,8 @@ pub struct Tally {
     pub expired: u64,
     /// Their last allowed delivery failed.
     pub exhausted: u64,
+    /// They left the log unfinished, and get no dead letter. Each offset that was never read counts as a record.
+    pub lost: u64,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -211,10 +213,13 @@ impl SharePartition {
 
     /// Gives up the records that retention has deleted. A dead letter that is due stays due.
     pub fn follow_log_start(&mut self, log_start: i64, rules: &Rules) {
-        self.held.follow_log_start(log_start, rules);
+        self.tally.lost += self.held.follow_log_start(log_start, rules);
         if log_start > self.start {
             let is_open =
                 |phase: &Phase| matches!(phase, Phase::Available | Phase::Acquired { .. });
+            let open = self.find(self.start..log_start, is_open);
+            self.tally.lost += open.iter().map(|(run, _)| records(run)).sum::<u64>()
+                + records(&(self.end.min(log_start)..log_start));
             self.archive(self.start..log_start, is_open);
         }
     }

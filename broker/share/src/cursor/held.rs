@@ -1,13 +1,12 @@
 //! The fetch of a group with a failure policy. It sends single records, in batches that the broker builds.
 
-use std::collections::BTreeSet;
 use std::ops::Range;
 
 use broker_coordinator_machine::MemberId;
 use broker_coordinator_machine::share::{Acquired, Extent, Key};
 use model::batch::{Batch, Builder, Record};
 
-use super::{Budget, Cursor, Fetched, Found, Wait, extents};
+use super::{Budget, Cursor, Fetched, Found, Wait, extents, readable};
 use crate::{Error, Member, Settings};
 
 /// The bounds of one read of further records.
@@ -99,15 +98,19 @@ impl Cursor {
         self.put_back(member, offsets[covered..].iter().copied());
         let (_, mut originals) = read?;
         let mut records = Vec::with_capacity(covered);
+        let mut gone = Vec::new();
         for &(offset, deliveries) in &taken[..covered] {
             match originals.remove(&offset) {
                 Some(record) => records.push((record, deliveries)),
                 // Compaction or retention has removed it.
-                None => drop(
-                    self.hosted
-                        .change(|partition| partition.settle(member, offset, None, rules, now_ms)),
-                ),
+                None => gone.push(offset),
             }
+        }
+        if !gone.is_empty() {
+            self.hosted.change(|partition| {
+                gone.iter()
+                    .for_each(|offset| partition.lose(member, *offset));
+            });
         }
         Ok(records)
     }
@@ -144,22 +147,35 @@ impl Cursor {
         Ok(has_read)
     }
 
-    /// Reads on below `end`, whatever the limits, for retention. Returns whether it has read any record.
+    /// Reads on below `end`, whatever the limits, for retention. Returns false if the caller must wait for a change.
     pub(crate) async fn expire_unread(
         &mut self,
         settings: &Settings,
         end: i64,
-        stopped: &BTreeSet<Key>,
     ) -> Result<bool, Error> {
-        let hosted = self.hosted.clone();
+        let (hosted, rules) = (self.hosted.clone(), &settings.rules);
         let _turn = hosted.admitting.lock().await;
-        let Some((read, keys)) = self.read_keys(settings, Wait::ForStore).await? else {
-            return Ok(false);
+        let progress = self.refresh()?;
+        let is_unreadable = match self.read_keys(settings, Wait::ForStore).await? {
+            Some((read, _)) if read.is_empty() => true,
+            Some((read, keys)) => {
+                let read = read.start..read.end.min(end);
+                hosted.change(|partition| partition.expire_unread(read, &keys, rules));
+                return Ok(true);
+            }
+            None => {
+                let next = hosted
+                    .look(|partition| partition.next_offset(rules))
+                    .flatten();
+                let (_, readable_end) = readable(settings, &progress);
+                end <= progress.high_watermark.0 && next.is_some_and(|next| readable_end.0 <= next)
+            }
         };
-        let read = read.start..read.end.min(end);
-        let has_read = !read.is_empty();
-        hosted.change(|partition| partition.expire_unread(read, &keys, stopped));
-        Ok(has_read)
+        // The group cannot read past an open transaction or a delayed record, and retention must not wait for those here.
+        if is_unreadable {
+            hosted.change(|partition| partition.follow_log_start(end, rules));
+        }
+        Ok(is_unreadable)
     }
 
     /// The next offsets of the log, and the keys of their deliverable records.

@@ -1,3 +1,5 @@
+mod cleaning;
+
 use super::random::Dice;
 use super::*;
 
@@ -8,6 +10,7 @@ fn rules(park: Option<Park>, held_max: usize) -> Rules {
         park,
         held_max,
         has_placeholders: true,
+        stores_backlogs: true,
     };
     Rules {
         deliveries_max: 3,
@@ -159,9 +162,12 @@ impl Group {
     fn prepare_deletion(&mut self, end: i64) -> bool {
         let needed = self.partition.keys_needed(end, &self.rules).into_iter();
         let names = needed.map(|offset| (offset, vec![self.log[offset as usize]]));
-        let is_ready = self
-            .partition
-            .prepare_deletion(end, &names.collect(), &self.rules);
+        let log_end = self.log.len() as i64;
+        let is_ready = self.partition.prepare_deletion(
+            Deletion { end, log_end },
+            &names.collect(),
+            &self.rules,
+        );
         self.write();
         is_ready
     }
