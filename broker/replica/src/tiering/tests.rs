@@ -188,8 +188,9 @@ fn a_new_leader_continues_the_log_of_the_store() {
         local.set_tier(stored);
         local.assign(led_by(2, 5), RULES, None, 0);
         assert_eq!(range(&local), kept, "{stored:?}");
+        local.inherit(Producers::default(), Offset(kept.0));
         let next = Batch::parse(&batch(50)).unwrap();
-        let admission = local.admit(next, Ack::Leader, 5000, 0, 0);
+        let admission = local.admit(next, Ack::Leader, 0, 0, 0);
         assert!(
             matches!(admission, Admission::Write { base_offset, .. } if base_offset.0 == kept.1)
         );
