@@ -353,3 +353,55 @@ fn a_follower_gets_the_starts_of_epochs_whose_first_batches_are_gone() {
     assert_eq!(follower.local.reader.epochs(), epochs[..4]);
     assert_eq!(follower.values(), "a=1");
 }
+
+/// Release 0.2.0 wrote the keys `a b` in epoch 0, `c c` in epoch 1 and `c c d` in epoch 2, and compacted them. Each value is its offset.
+fn compacted_by_release_0_2_0() -> TempDir {
+    let files: [(&str, &[u8]); 5] = [
+        (
+            "00000000000000000000.log",
+            include_bytes!("release-0.2.0/00000000000000000000.log"),
+        ),
+        ("00000000000000000007.log", b""),
+        ("compacted-to", include_bytes!("release-0.2.0/compacted-to")),
+        (
+            "leader-epochs",
+            include_bytes!("release-0.2.0/leader-epochs"),
+        ),
+        (
+            "recovery-point",
+            include_bytes!("release-0.2.0/recovery-point"),
+        ),
+    ];
+    let directory = tempfile::tempdir().unwrap();
+    let log = directory.path().join("log");
+    std::fs::create_dir(&log).unwrap();
+    for (name, content) in files {
+        std::fs::write(log.join(name), content).unwrap();
+    }
+    directory
+}
+
+#[test]
+fn a_copy_of_a_log_that_release_0_2_0_has_compacted_does_not_fork_when_it_leads() {
+    let leader = Node::open(BrokerId(1), compacted_by_release_0_2_0(), led_by(1, 3));
+    let mut copy = Node::open(BrokerId(2), tempfile::tempdir().unwrap(), led_by(1, 3));
+    copy.catch_up(&leader);
+    assert_eq!(copy.local.reader.epochs(), leader.local.reader.epochs());
+    assert_eq!(copy.local.reader.epoch_end(Epoch(0)), (Epoch(0), Offset(2)));
+
+    let mut deposed = Node::open(BrokerId(3), tempfile::tempdir().unwrap(), led_by(3, 0));
+    for (key, value) in [
+        ("a", "0"),
+        ("b", "1"),
+        ("x", "lost"),
+        ("y", "lost"),
+        ("z", "lost"),
+    ] {
+        deposed.put(key, Some(value));
+    }
+    for node in [&mut copy, &mut deposed] {
+        node.assign(led_by(2, 4));
+    }
+    deposed.catch_up(&copy);
+    assert_eq!(deposed.values(), "a=0 b=1 c=5 d=6");
+}
