@@ -182,8 +182,8 @@ fn the_bound_of_tiered_producers_needs_level_11_and_ends_with_the_tier() {
     };
     let mut cluster = tiered();
     cluster.image.level = Level(10);
-    cluster.apply(command(change(Step::Producers(bound(7)))));
-    assert!(cluster.image.archive.tiered_producers.is_empty());
+    let is_admitted = |step| cluster.image.admits(&command(change(step))).is_ok();
+    assert!(is_admitted(trim(1)) && !is_admitted(Step::Producers(bound(7))));
 
     (cluster.image.level, cluster.image.next_producer_id) = (Level(11), 1000);
     // The last id is of a mirror's source, or made up.
