@@ -40,7 +40,14 @@ impl World {
 
     /// Nothing else is to go wrong now.
     pub(crate) fn is_quiet(&self) -> bool {
-        self.planned.is_some() || self.now_us < self.quiet_until_us
+        self.planned.is_some() || self.now_us < self.quiet_until_us || self.is_loss_unknown()
+    }
+
+    /// A broker that restarts at once is not missed, and its registration may be lost. From level 10 on that is safe.
+    fn is_loss_unknown(&self) -> bool {
+        let brokers = &self.quorum.image().brokers;
+        let life = self.lost_life.filter(|_| !self.plan.compares_logs);
+        life.is_some_and(|(id, epoch)| brokers[&id].epoch == epoch && !brokers[&id].fenced)
     }
 
     pub(crate) fn fault(&mut self) {
@@ -52,6 +59,8 @@ impl World {
             if self.may_lose(n) {
                 self.planned = None;
                 self.quiet_until_us = self.now_us + APART_US;
+                let id = self.nodes[n].broker();
+                self.lost_life = Some((id, self.quorum.image().brokers[&id].epoch));
                 match loss {
                     Loss::Power => self.cut_power_now(n),
                     Loss::Disk => self.replace_disk(n),

@@ -62,6 +62,8 @@ pub(crate) struct World {
     pub(crate) fault_us: u64,
     /// Nothing goes wrong until then.
     pub(crate) quiet_until_us: u64,
+    /// The registration of the broker that had the last planned loss.
+    pub(crate) lost_life: Option<(BrokerId, i64)>,
     /// The end of the last long absence.
     pub(crate) away_until_us: u64,
     /// Messages of one direction arrive in their order.
@@ -96,6 +98,7 @@ impl World {
             planned: None,
             fault_us: 0,
             quiet_until_us: 0,
+            lost_life: None,
             away_until_us: 0,
             nodes,
             producers: Vec::new(),
