@@ -183,18 +183,7 @@ impl Declared for Exchange {
             let why = format!("exchange '{name}' has {} bindings of others", others.len());
             return Ok(Removal::InUse(why));
         }
-        // Only the brokers can rule out a binding that comes now, and they count the resource's own too.
-        let own = if only_if.unused { own } else { Vec::new() };
-        for binding in &own {
-            brokers.unbind(vhost, name, binding).await.doing("unbind")?;
-        }
-        let removal = Removal::of(brokers.delete_exchange(vhost, name, only_if.unused).await);
-        if !matches!(removal, Ok(Removal::Done)) {
-            for binding in &own {
-                brokers.bind(vhost, name, binding).await.doing("bind")?;
-            }
-        }
-        removal
+        Removal::of(brokers.delete_exchange(vhost, name, false).await)
     }
 }
 
