@@ -24,7 +24,9 @@ impl Stored {
     }
 
     pub(super) fn reservation(&self, job: &Job, limit: u64) -> Reservation {
-        let limit = limit.saturating_sub(self.uncounted);
+        // A job without a limit of its own must not leave letters behind.
+        let spent = job.shown.spec.limit.map_or(0, |_| self.uncounted);
+        let limit = limit.saturating_sub(spent);
         Reservation::new(limit, job.shown.done, &job.positions)
     }
 
