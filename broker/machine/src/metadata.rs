@@ -139,8 +139,7 @@ impl Image {
                 configs,
             } => topic::create(self, &name, id, assignment, configs),
             Command::DeleteTopic { id } => {
-                topology::retention::protect(self, id)?;
-                contract::protect(self, id)?;
+                topic::check_deletion(self, id)?;
                 topic::delete(self, id)
             }
             Command::CreatePartitions {

@@ -1,5 +1,5 @@
 //! Checks the conditions of a queue's deletion, so that they still hold when it is carried out.
-//! See [`machine::metadata::seal`] and [`crate::closure`].
+//! See [`machine::metadata::seal`] and [`crate::fence`].
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,8 +15,8 @@ use machine::metadata::topology::deletion;
 use model::TopicId;
 use uuid::Uuid;
 
-use crate::closure::Closure;
-pub use crate::closure::Unmet;
+use crate::fence::DeletionFence;
+pub use crate::fence::Unmet;
 use crate::links::Links;
 use crate::{Error, Queues, Stats};
 
@@ -33,7 +33,7 @@ pub struct Cleared {
 
 /// Why a queue is not deleted.
 #[derive(Debug)]
-pub enum Kept {
+pub enum DeletionError {
     Unmet(Unmet),
     Refused(Refusal),
     Host(Error),
@@ -45,15 +45,15 @@ impl Queues {
     /// [`seal::LEVEL`] they decide alone.
     ///
     /// # Errors
-    /// [`Kept`]. The queue is unchanged, unless its host has not answered.
+    /// [`DeletionError`]. The queue is unchanged, unless its host has not answered.
     pub async fn clear_deletion(
         &self,
         metadata: &metadata::Handle,
         queue: &Arc<Queue>,
         stats: &Stats,
         conditions: Conditions,
-    ) -> Result<Cleared, Kept> {
-        stats.check(conditions).map_err(Kept::Unmet)?;
+    ) -> Result<Cleared, DeletionError> {
+        stats.check(conditions).map_err(DeletionError::Unmet)?;
         let image = metadata.image();
         if image.level < seal::LEVEL || !(conditions.if_empty || conditions.if_unused) {
             let command = deletion::command(&image, queue);
@@ -63,22 +63,24 @@ impl Queues {
             });
         }
         let placed = Placed::place(metadata, Target::of(queue), conditions).await;
-        let placed = placed.map_err(Kept::Metadata)?.map_err(Kept::Refused)?;
-        let closure = Closure {
+        let placed = placed
+            .map_err(DeletionError::Metadata)?
+            .map_err(DeletionError::Refused)?;
+        let fence = DeletionFence {
             seal: placed.id(),
             conditions,
         };
-        let sealed = timeout(CHECK_TIMEOUT, self.sealed_stats(queue, closure)).await;
-        let sealed =
-            sealed.unwrap_or_else(|_| Err(Kept::Host(Error::TimedOut(queue.name.clone()))));
-        match sealed.and_then(|stats| stats.check(conditions).map_err(Kept::Unmet)) {
+        let sealed = timeout(CHECK_TIMEOUT, self.sealed_stats(queue, fence)).await;
+        let sealed = sealed
+            .unwrap_or_else(|_| Err(DeletionError::Host(Error::TimedOut(queue.name.clone()))));
+        match sealed.and_then(|stats| stats.check(conditions).map_err(DeletionError::Unmet)) {
             Ok(()) => Ok(Cleared {
                 command: placed.deletion(),
                 _seal: Some(placed),
             }),
-            Err(kept) => {
+            Err(error) => {
                 placed.lift().await;
-                Err(kept)
+                Err(error)
             }
         }
     }
@@ -98,19 +100,25 @@ impl Queues {
         found.map_err(|_| Refusal::UnknownTopic)
     }
 
-    async fn sealed_stats(&self, queue: &Arc<Queue>, closure: Closure) -> Result<Stats, Kept> {
+    async fn sealed_stats(
+        &self,
+        queue: &Arc<Queue>,
+        fence: DeletionFence,
+    ) -> Result<Stats, DeletionError> {
         loop {
             let image = self.links.image();
             let Some(queue) = crate::moving::current(&image, queue) else {
-                return Err(Kept::Refused(Refusal::NotFound(queue.name.clone())));
+                return Err(DeletionError::Refused(Refusal::NotFound(
+                    queue.name.clone(),
+                )));
             };
-            let seal = image.seals.standing.get(&closure.seal);
-            let seal = seal.ok_or(Kept::Refused(Refusal::SealLifted))?;
+            let seal = image.seals.standing.get(&fence.seal);
+            let seal = seal.ok_or(DeletionError::Refused(Refusal::SealLifted))?;
             let stats = match queue.kind {
-                QueueKind::Stream { .. } => self.stream_stats(queue, seal.topic, closure).await,
+                QueueKind::Stream { .. } => self.stream_stats(queue, seal.topic, fence).await,
                 _ => {
                     let (session, _events) = self.open();
-                    session.caller().close(queue, closure).await.ok()
+                    session.caller().close(queue, fence).await.ok()
                 }
             };
             match stats {
@@ -125,20 +133,17 @@ impl Queues {
         &self,
         queue: &Queue,
         topic: Option<TopicId>,
-        closure: Closure,
+        fence: DeletionFence,
     ) -> Option<Stats> {
         let mut stats = Stats::default();
         if let Some(topic) = topic {
-            let found = self
-                .partition_with_records(topic, closure.seal)
-                .await
-                .ok()?;
+            let found = self.partition_with_records(topic, fence.seal).await.ok()?;
             stats.ready = u64::from(found.is_some());
         }
-        if closure.conditions.if_unused {
+        if fence.conditions.if_unused {
             let image = self.links.image();
             let brokers = image.brokers.values().filter(|broker| !broker.fenced);
-            let ask = |id| self.links.sealed_consumers(id, queue.id, closure.seal);
+            let ask = |id| self.links.sealed_consumers(id, queue.id, fence.seal);
             let asked: Vec<_> = brokers.map(|broker| ask(broker.id)).collect();
             stats.consumers = join_all(asked).await.into_iter().sum::<Option<u32>>()?;
         }

@@ -11,8 +11,8 @@ use machine::queue::{Balance, Credit, Grant};
 use model::BrokerId;
 use serde::{Deserialize, Serialize};
 
-use super::closure::Closure;
 use super::codec::Malformed;
+use super::fence::DeletionFence;
 use super::pack::{Pack, Packed};
 use super::shared_store::Copies;
 
@@ -214,7 +214,7 @@ pub enum Op {
     /// Answered as [`Op::Stats`]. The host closes the queue if those meet the conditions. Needs level 11.
     Close {
         call: u64,
-        closure: Closure,
+        fence: DeletionFence,
     },
 }
 

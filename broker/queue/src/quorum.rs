@@ -17,11 +17,11 @@ pub(crate) mod arriving;
 mod batch;
 mod bodies;
 mod body_log;
-mod closures;
 pub(crate) mod command;
 mod deadlines;
 mod effects;
 pub(crate) mod feeder;
+mod fences;
 mod hold;
 pub(crate) mod keeper;
 mod leaving;
@@ -62,9 +62,9 @@ use self::ahead::Ahead;
 use self::annotations::Annotated;
 use self::bodies::Bodies;
 use self::body_log::{BodyLog, Shelving};
-use self::closures::Closures;
 use self::command::Command;
 use self::deadlines::Deadlines;
+use self::fences::DeletionFences;
 use self::keeper::Outlook;
 use self::ledgers::writer::Writers;
 use self::ledgers::{Ledgers, Recent, Stores};
@@ -144,7 +144,7 @@ struct State {
     is_held: bool,
     letters: Letters,
     annotated: Annotated,
-    closures: Closures,
+    fences: DeletionFences,
     retention: Retention,
     ledgers: Ledgers,
     /// The ledger of each queue that a consumer reads. It follows from the rest.
@@ -483,7 +483,7 @@ impl StateMachine for Shard {
         let queues = self.state.queues.values().map(|hosted| &hosted.queue);
         self.outlook.restored(self.state.level, queues);
         self.outlook.set_held(self.state.is_held);
-        self.outlook.set_closures(&self.state.closures);
+        self.outlook.set_fences(&self.state.fences);
         self.touched.extend(self.state.queues.keys());
         self.publish_outlook(host::now_ms());
         Ok(())

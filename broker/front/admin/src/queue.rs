@@ -12,7 +12,7 @@ use axum::Json;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use broker_queue::arguments::{Invalid, are_stored, check_overrides, check_queue, stream_command};
-use broker_queue::conditional::{Kept, Unmet};
+use broker_queue::conditional::{DeletionError, Unmet};
 use broker_queue::stream::{Defaults, Start};
 use broker_queue::{RewindError, SalvageError, Stats, group_size};
 use futures::future::join_all;
@@ -222,12 +222,12 @@ pub(super) async fn delete(
     let cleared = queues
         .clear_deletion(metadata, &queue, &stats, conditions)
         .await;
-    let cleared = cleared.map_err(|kept| match kept {
-        Kept::Unmet(Unmet::Consumers(count)) => in_use(format!("{count} consumers")),
-        Kept::Unmet(Unmet::Messages(count)) => in_use(format!("{count} messages")),
-        Kept::Refused(refusal) => refusal.into(),
-        Kept::Host(_) => silent(),
-        Kept::Metadata(unavailable) => unavailable.into(),
+    let cleared = cleared.map_err(|error| match error {
+        DeletionError::Unmet(Unmet::Consumers(count)) => in_use(format!("{count} consumers")),
+        DeletionError::Unmet(Unmet::Messages(count)) => in_use(format!("{count} messages")),
+        DeletionError::Refused(refusal) => refusal.into(),
+        DeletionError::Host(_) => silent(),
+        DeletionError::Metadata(unavailable) => unavailable.into(),
     })?;
     match api.submit(cleared.command.clone()).await {
         // The queue's host completes a deletion that takes long.
@@ -311,9 +311,8 @@ async fn shown(api: &Api, image: &Image, queue: &Arc<image::Queue>) -> Queue {
             (QueueKind::Stream, members.into_iter().collect())
         }
     };
-    let mut arguments = arguments::to_json(&queue.arguments);
+    let mut arguments = arguments::to_json(&queue.running_arguments());
     arguments.remove(QUEUE_TYPE);
-    arguments.remove(machine::metadata::topology::declared::RECORD);
     let overrides = queue.overrides.as_deref().map(arguments::to_json);
     let behind = match queue.kind {
         image::QueueKind::Quorum { shard } => image.shards.get(&shard).map(|s| &s.behind),

@@ -17,7 +17,7 @@ use uuid::Uuid;
 use super::command::{Refusal, Reply};
 use super::feature::Level;
 use super::image::{Image, Queue, QueueKind, Topic};
-use super::topology::{SOURCE_TOPIC, deletion, retention, stream};
+use super::topology::{SOURCE_TOPIC, deletion, stream};
 use super::{contract, topic};
 use crate::value::Value;
 
@@ -209,8 +209,7 @@ fn check<'a>(
     match target {
         Target::Topic(id) => {
             let topic = image.topics.get(id).ok_or(Refusal::UnknownTopic)?;
-            retention::protect(image, *id)?;
-            contract::protect(image, *id)?;
+            topic::check_deletion(image, *id)?;
             if conditions.if_unused {
                 check_unread(image, topic)?;
             }

@@ -116,6 +116,12 @@ pub(super) fn is_internal_at(image: &Image, name: &str) -> bool {
     is_internal(name) && (!is_of_mqtt || image.level >= super::feature::Level(10))
 }
 
+/// Refuses to delete a topic that goes only with its queue.
+pub(super) fn check_deletion(image: &Image, id: TopicId) -> Result<(), Refusal> {
+    topology::retention::protect(image, id)?;
+    super::contract::protect(image, id)
+}
+
 pub(super) fn delete(image: &mut Image, id: TopicId) -> Result<Reply, Refusal> {
     let topic = image.topics.remove(&id).ok_or(Refusal::UnknownTopic)?;
     image.topic_names.remove(&topic.name);

@@ -33,7 +33,7 @@ use super::Context;
 use super::outage::Outage;
 use crate::browse::page;
 use crate::budget::Share;
-use crate::closure::{self, Closure};
+use crate::fence::{self, DeletionFence};
 use crate::host::{self, Answer, Window};
 use crate::metrics::Labels;
 use crate::outbox::Outbox;
@@ -78,7 +78,7 @@ pub(super) struct Hosted {
     /// Consumers that their broker has not resumed yet, with the number of the suspicion.
     suspects: BTreeMap<ConsumerKey, u64>,
     /// See [`closing`].
-    closures: Vec<Closure>,
+    fences: Vec<DeletionFence>,
     /// The next check for disk space to give back.
     reclaim_at_ms: i64,
     /// What the driver has set a timer for.
@@ -134,7 +134,7 @@ impl Hosted {
             memory: Share::of(context.links.budget()),
             leaving: None,
             suspects: BTreeMap::new(),
-            closures: Vec::new(),
+            fences: Vec::new(),
             reclaim_at_ms: NEVER,
             timer: NEVER,
         }
@@ -153,7 +153,7 @@ impl Hosted {
             return;
         };
         if self.is_closed_to(&op, context) {
-            return closure::refuse(self.queue.id, session, &op, outbox);
+            return fence::refuse(self.queue.id, session, &op, outbox);
         }
         match op {
             Op::Publish {
@@ -198,8 +198,8 @@ impl Hosted {
                 let reply = self.get(session, consumer, no_ack, now_ms);
                 outbox.call(session, call, reply);
             }
-            Op::Close { call, closure } => {
-                let reply = self.close_for(closure, now_ms, context);
+            Op::Close { call, fence } => {
+                let reply = self.close_for(fence, now_ms, context);
                 outbox.call(session, call, reply);
             }
             Op::Browse { call, skip, count } => {

@@ -16,7 +16,7 @@ async fn queues(broker: &Broker) -> [Arc<Queue>; 2] {
 }
 
 /// The counts are from before the first message.
-async fn clear(broker: &Broker, queue: &Arc<Queue>) -> Result<Cleared, Kept> {
+async fn clear(broker: &Broker, queue: &Arc<Queue>) -> Result<Cleared, DeletionError> {
     let stale = Stats::default();
     broker
         .queues
@@ -30,8 +30,11 @@ async fn a_message_behind_the_first_check_refuses_the_deletion() {
     for queue in queues(&broker).await {
         let mut client = broker.client();
         assert!(client.put(&queue, message("a")).await);
-        let kept = clear(&broker, &queue).await;
-        assert!(matches!(kept, Err(Kept::Unmet(Unmet::Messages(1)))));
+        let error = clear(&broker, &queue).await;
+        assert!(matches!(
+            error,
+            Err(DeletionError::Unmet(Unmet::Messages(1)))
+        ));
         assert!(broker.metadata.image().seals.standing.is_empty());
         assert!(client.put(&queue, message("b")).await);
     }

@@ -3,11 +3,11 @@
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use machine::queue::{Ask, Credit, Grant};
 
-use crate::closure::Closure;
 use crate::codec::{
     Malformed, byte, bytes, count, message, positions, put_bytes, put_positions, put_uint, uint,
     uint32,
 };
+use crate::fence::DeletionFence;
 use crate::pack::Packer;
 use crate::protocol::{EncodedAnnotation, Modification, Op, Outcome, QueueId, Request, Resume};
 
@@ -123,10 +123,10 @@ fn put_request(out: &mut BytesMut, Request { queue, op }: &Request) {
             out.put_u8(10);
             put_uint(out, *call);
         }
-        Op::Close { call, closure } => {
+        Op::Close { call, fence } => {
             out.put_u8(15);
             put_uint(out, *call);
-            closure.put(out);
+            fence.put(out);
         }
         Op::Declared { call } => {
             out.put_u8(11);
@@ -289,7 +289,7 @@ fn op(kind: u8, input: &mut Bytes) -> Result<Op, Malformed> {
         },
         15 => Op::Close {
             call: uint(input)?,
-            closure: Closure::parse(input)?,
+            fence: DeletionFence::parse(input)?,
         },
         14 => Op::Modify {
             consumer: uint32(input)?,

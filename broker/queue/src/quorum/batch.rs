@@ -14,7 +14,7 @@ use crate::pack::Packed;
 use crate::protocol::{
     Delivered, LINKS_LEVEL, Op, QueueId, Refusal, Reply, Response, Resume, SessionKey, response,
 };
-use crate::{closure, codec};
+use crate::{codec, fence};
 
 impl Shard {
     /// Answers with what each session hears; a batch that comes again, with what was answered then.
@@ -83,8 +83,8 @@ impl Shard {
             self.open_arrived(id, now_ms);
             return self.request(session, id, op, now_ms, answers);
         }
-        if self.state.closures.refuses(id, &op) {
-            return closure::refuse(id, session, &op, answers);
+        if self.state.fences.refuses(id, &op) {
+            return fence::refuse(id, session, &op, answers);
         }
         let mut effects = Vec::new();
         match op {
@@ -111,10 +111,10 @@ impl Shard {
             {
                 answers.call(session, call, Reply::SingleActiveConsumer);
             }
-            Op::Close { call, closure } => {
+            Op::Close { call, fence } => {
                 let mut stats = host::stats(&hosted.machine, now_ms);
                 stats.held_letters = hosted.held_letters();
-                answers.call(session, call, self.close(id, closure, stats));
+                answers.call(session, call, self.close(id, fence, stats));
             }
             Op::Browse { call, skip, count } => {
                 let chosen = page::choose(&hosted.machine, skip, count);

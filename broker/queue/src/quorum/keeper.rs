@@ -20,8 +20,8 @@ use tokio::time::Instant;
 
 use super::LEVEL_4;
 use super::arriving::{Arrive, Stage, Step};
-use super::closures::Closures;
 use super::command::Command;
+use super::fences::DeletionFences;
 use super::resends::Resends;
 use super::source::Fed;
 use crate::links::Links;
@@ -62,7 +62,7 @@ struct Known {
     leading: bool,
     level: i16,
     is_held: bool,
-    closures: Closures,
+    fences: DeletionFences,
     next_deadline_ms: Option<i64>,
     /// With what they go by.
     declared: BTreeMap<QueueId, Arc<Queue>>,
@@ -106,10 +106,10 @@ impl Outlook {
         self.known.lock().is_held = is_held;
     }
 
-    pub(super) fn set_closures(&self, closures: &Closures) {
+    pub(super) fn set_fences(&self, fences: &DeletionFences) {
         let mut known = self.known.lock();
-        if known.closures != *closures {
-            known.closures = closures.clone();
+        if known.fences != *fences {
+            known.fences = fences.clone();
             self.changed.notify_one();
         }
     }
@@ -154,7 +154,7 @@ impl Outlook {
             leading: known.leading,
             level: known.level,
             is_held: known.is_held,
-            closures: known.closures.clone(),
+            fences: known.fences.clone(),
             deadline_ms: known.next_deadline_ms,
             settled: std::mem::take(&mut known.settled),
         }
@@ -193,7 +193,7 @@ struct Due {
     leading: bool,
     level: i16,
     is_held: bool,
-    closures: Closures,
+    fences: DeletionFences,
     deadline_ms: Option<i64>,
     settled: Vec<u64>,
 }
@@ -238,7 +238,7 @@ impl Keeper {
                 carried_out &= propose_all(&self.group, &commands).await;
                 compared = carried_out.then(|| image.clone());
                 carried_out &= self
-                    .follow_seals(&due.closures, &image, &mut completing)
+                    .follow_seals(&due.fences, &image, &mut completing)
                     .await;
                 let buries = !due.settled.is_empty();
                 carried_out &= self.bury(due.settled, due.level).await;

@@ -109,7 +109,7 @@ impl Shard {
         };
         self.forget_source(id);
         // A late publish to a queue that was deleted as empty is refused.
-        if !self.forget_closures(id) {
+        if !self.forget_fences(id) {
             self.state.removed.insert(id);
         }
         if self.state.removed.len() > REMOVED_MAX {

@@ -9,7 +9,7 @@
 //!             from level 5 on: always that, and what queues retain; bytes(ledgers), if there are any;
 //!             in a held shard: always those, and u8 1;
 //!             with annotations: always those, u8 held, and the annotations;
-//!             with closed queues: always those, and the closures),
+//!             with closed queues: always those, and the fences),
 //! n, n x (bytes(id, virtual host, name, arguments, skipped records if there are any), bytes(machine)),
 //! 0, (position + 1, bytes(message)) ..., 0     with all bodies, for another broker
 //! or 1, reach                                  with those below `reach` in the log of bodies here
@@ -33,7 +33,7 @@ use self::input::Input;
 use super::annotations::Annotated;
 use super::body_log::reclaim::Needs;
 use super::body_log::{BodyLog, Shelving};
-use super::closures::Closures;
+use super::fences::DeletionFences;
 use super::ledgers::{self, Stores};
 use super::letters::Letter;
 use super::retention::Retention;
@@ -83,7 +83,7 @@ impl Captured {
                 removed: state.removed.clone(),
                 letters: state.letters.clone(),
                 annotated: state.annotated.clone(),
-                closures: state.closures.clone(),
+                fences: state.fences.clone(),
                 sources: state.sources.clone(),
                 retention: state.retention.clone(),
                 ledgers: state.ledgers.clone(),
@@ -256,7 +256,7 @@ fn write_state(state: &State, layout: Layout, to: &mut dyn Write) -> io::Result<
     if may_retain {
         state.retention.put(&mut out);
     }
-    let is_annotated = !state.annotated.is_empty() || !state.closures.is_empty();
+    let is_annotated = !state.annotated.is_empty() || !state.fences.is_empty();
     if !state.ledgers.is_empty() || state.is_held || is_annotated {
         codec::put_bytes(&mut out, &call::encode(&state.ledgers));
     }
@@ -266,8 +266,8 @@ fn write_state(state: &State, layout: Layout, to: &mut dyn Write) -> io::Result<
     if is_annotated {
         state.annotated.put(&mut out);
     }
-    if !state.closures.is_empty() {
-        state.closures.put(&mut out);
+    if !state.fences.is_empty() {
+        state.fences.put(&mut out);
     }
     let head = out.split();
     out.put_u8(3);
@@ -402,7 +402,7 @@ fn read_3(shard: ShardId, mut input: Input<'_>) -> io::Result<(State, Bodies<'_>
         let mut rest = head.slice(1..);
         state.annotated = Annotated::parse(&mut rest).map_err(malformed)?;
         if !rest.is_empty() {
-            state.closures = Closures::parse(&mut rest).map_err(malformed)?;
+            state.fences = DeletionFences::parse(&mut rest).map_err(malformed)?;
         }
     }
     for _ in 0..input.uint()? {

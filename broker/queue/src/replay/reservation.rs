@@ -68,7 +68,7 @@ impl Reservation {
         !self.owed.is_empty()
     }
 
-    pub(super) fn doubt(&mut self) {
+    pub(super) fn mark_unsure(&mut self) {
         self.is_unsure = true;
     }
 

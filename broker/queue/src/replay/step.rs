@@ -67,7 +67,7 @@ impl Replaying {
         let owes = supervisor.reservation().lock().owes();
         while owes && self.session.stats(queue).await?.unacked > 0 {
             if Instant::now() >= deadline {
-                supervisor.reservation().lock().doubt();
+                supervisor.reservation().lock().mark_unsure();
                 break;
             }
             sleep(RETURN_POLL_INTERVAL).await;

@@ -11,7 +11,7 @@ use machine::queue::Credit;
 use tokio::sync::oneshot;
 
 use super::{ChannelId, Consumer, Delivery, GETTER, Session, Shared, delivery};
-use crate::closure::Closure;
+use crate::fence::DeletionFence;
 use crate::links::{Batch, Links};
 use crate::protocol::{Delivered, Op, Reply, Request, Resume, Stats};
 use crate::{ConsumeError, ConsumeRequest, Error};
@@ -269,8 +269,12 @@ impl Caller {
     }
 
     /// See [`Op::Close`].
-    pub(crate) async fn close(&self, queue: &Arc<Queue>, closure: Closure) -> Result<Stats, Error> {
-        self.told(queue, |call| Op::Close { call, closure }).await
+    pub(crate) async fn close(
+        &self,
+        queue: &Arc<Queue>,
+        fence: DeletionFence,
+    ) -> Result<Stats, Error> {
+        self.told(queue, |call| Op::Close { call, fence }).await
     }
 
     /// Whether the home that `queue` names answers. The question passes the gate of a hand-over.

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use broker_queue::Caller;
-use broker_queue::conditional::{Kept, Unmet};
+use broker_queue::conditional::{DeletionError, Unmet};
 use machine::access::Action;
 use machine::access::acl::Operation;
 use machine::metadata::command::{Command, Refusal};
@@ -70,11 +70,11 @@ pub async fn delete(
     let (name, vhost) = (name.to_owned(), client.vhost.clone());
     let deleted = match Box::pin(clearing).await {
         Ok(cleared) => client.submit(cleared.command.clone()).await.map(drop),
-        Err(Kept::Unmet(Unmet::Consumers(_))) => Err(Error::QueueInUse { name, vhost }),
-        Err(Kept::Unmet(Unmet::Messages(_))) => Err(Error::QueueNotEmpty { name, vhost }),
-        Err(Kept::Refused(refusal)) => Err(refusal.into()),
-        Err(Kept::Host(error)) => Err(Outage::of(&queue, "deleting", &error).into()),
-        Err(Kept::Metadata(unavailable)) => Err(unavailable.into()),
+        Err(DeletionError::Unmet(Unmet::Consumers(_))) => Err(Error::QueueInUse { name, vhost }),
+        Err(DeletionError::Unmet(Unmet::Messages(_))) => Err(Error::QueueNotEmpty { name, vhost }),
+        Err(DeletionError::Refused(refusal)) => Err(refusal.into()),
+        Err(DeletionError::Host(error)) => Err(Outage::of(&queue, "deleting", &error).into()),
+        Err(DeletionError::Metadata(unavailable)) => Err(unavailable.into()),
     };
     if !matches!(deleted, Err(Error::Refused(Refusal::NotFound(_)))) {
         deleted?;

@@ -1,7 +1,8 @@
 //! Deleting a topic only if it is empty or unused. What cannot be confirmed counts as not so.
 //!
-//! The first check changes nothing, so a topic with records is not disturbed. The second one is exact, because the topic
-//! has a [seal](machine::metadata::seal). Below the level of seals, a record that is written after the check is deleted.
+//! The first check changes nothing, so a topic in use is not disturbed. The second one runs under a
+//! [seal](machine::metadata::seal), which makes it exact for records and for the queues that read the topic. The seal does
+//! not keep a group from joining after that check. Below the level of seals there is only the first check.
 
 use api::admin::{ErrorCode, Group};
 use axum::extract::{Path, State};
@@ -51,9 +52,16 @@ pub(crate) async fn delete(
         ignores_unacked: false,
     };
     let placed = Placed::place(&api.parts.metadata, Target::Topic(topic.id), conditions).await??;
-    if conditions.if_empty
-        && let Err(failure) = check_sealed(&api, topic, &placed).await
-    {
+    let checked = async {
+        if conditions.if_empty {
+            check_sealed(&api, topic, &placed).await?;
+        }
+        match conditions.if_unused {
+            true => check_groups(&api, &api.image(), topic).await,
+            false => Ok(()),
+        }
+    };
+    if let Err(failure) = checked.await {
         placed.lift().await;
         return Err(failure);
     }

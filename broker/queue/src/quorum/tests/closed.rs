@@ -4,7 +4,7 @@ use machine::metadata::seal::{Conditions, LEVEL};
 use uuid::Uuid;
 
 use super::*;
-use crate::closure::Closure;
+use crate::fence::DeletionFence;
 
 const SEAL: Uuid = Uuid::from_u128(1);
 
@@ -13,11 +13,11 @@ fn close() -> Op {
         if_empty: true,
         ..Conditions::default()
     };
-    let closure = Closure {
+    let fence = DeletionFence {
         seal: SEAL,
         conditions,
     };
-    Op::Close { call: 1, closure }
+    Op::Close { call: 1, fence }
 }
 
 fn after(broker: &Broker, level: i16, ops: Vec<Op>) -> Shard {

@@ -12,7 +12,7 @@ use crate::outbox::Outbox;
 use crate::protocol::{Op, QueueId, Refusal, Reply, SessionKey, Stats};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Closure {
+pub struct DeletionFence {
     pub seal: Uuid,
     pub conditions: Conditions,
 }
@@ -43,7 +43,7 @@ impl Stats {
     }
 }
 
-impl Closure {
+impl DeletionFence {
     pub(crate) fn refuses(&self, op: &Op) -> bool {
         match op {
             Op::Publish { .. } => self.conditions.if_empty,
@@ -76,7 +76,7 @@ impl Closure {
     }
 }
 
-/// Answers a request that a closure [refuses](Closure::refuses).
+/// Answers a request that a fence [refuses](DeletionFence::refuses).
 pub(crate) fn refuse(queue: QueueId, session: SessionKey, op: &Op, outbox: &mut Outbox) {
     match op {
         Op::Publish {
