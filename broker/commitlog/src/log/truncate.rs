@@ -121,17 +121,27 @@ impl Log {
         self.unfinished_truncation = Some(Truncation::Reset(offset));
         self.lock_tail().clear();
         *self.lock_epochs() = crate::Epochs::default();
-        let gone = std::mem::take(
-            &mut *self
-                .shared()
-                .segments
-                .write()
-                .unwrap_or_else(PoisonError::into_inner),
-        );
-        self.retire(gone)?;
+        // A crash must leave a prefix of the log. A suffix would pass for a log whose older records were deleted.
+        self.retire_from(1)?;
+        let shared = self.shared();
+        shared
+            .disk
+            .sync_directory(&shared.dir)
+            .map_err(Error::io("sync", &*shared.dir))?;
+        self.retire_from(0)?;
         self.shared().end.store(offset.0, Ordering::Release);
         self.store_start(offset)?;
         self.begin_segment(offset)
+    }
+
+    /// Takes all segments but the first `kept` out of the log.
+    fn retire_from(&mut self, kept: usize) -> Result<(), Error> {
+        let segments = self.shared().segments.write();
+        let mut segments = segments.unwrap_or_else(PoisonError::into_inner);
+        let kept = kept.min(segments.len());
+        let gone = segments.split_off(kept);
+        drop(segments);
+        self.retire(gone)
     }
 
     /// A cut zeroes the rest of its page, and later appends fill that page. A socket that still refers to the page would

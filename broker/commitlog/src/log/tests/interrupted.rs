@@ -208,3 +208,26 @@ fn mend_removes_the_segments_that_a_truncation_could_not_rename() {
     log.mend().unwrap();
     assert_continues(log, &(0..3));
 }
+
+#[test]
+fn a_log_that_is_emptied_half_way_opens_as_a_prefix() {
+    for blocked in [0, 10, 20] {
+        let dir = tempfile::tempdir().unwrap();
+        let mut log = compacted(dir.path(), Config::default(), 0);
+        // A file cannot be renamed onto a directory.
+        let obstacle = dir
+            .path()
+            .join(files::segment(Offset(blocked), "log.deleted"));
+        fs::create_dir(&obstacle).unwrap();
+        assert!(log.reset_to(Offset(0)).is_err());
+        drop(log);
+        fs::remove_dir(obstacle).unwrap();
+        let log = reopened(dir.path());
+        assert_eq!(log.start_offset(), Offset(0));
+        assert_eq!(
+            records(&log),
+            written(&(0..log.end_offset().0)),
+            "{blocked}"
+        );
+    }
+}
