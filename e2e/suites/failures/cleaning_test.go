@@ -168,20 +168,21 @@ func TestCompactionKeepsParkedRecordsUntilTheyAreFinished(t *testing.T) {
 	})
 }
 
-func TestParkedRecordsBecomeDeadLettersBeforeOverdueCompaction(t *testing.T) {
+func TestOnlyReplacedRecordsBecomeDeadLettersBeforeOverdueCompaction(t *testing.T) {
 	forBothTypes(t, "overdue", func(s *scene) {
 		s.parkReplaced()
 		s.configure("cleanup.policy", "compact", "min.cleanable.dirty.ratio", "0", "max.compaction.lag.ms", "1")
-		wanted := onlyLetters(10)
-		wanted.ParkedKeys = 5
+		wanted := onlyLetters(5)
+		wanted.Held, wanted.ParkedKeys = 5, 5
 		s.awaitCounts(wanted)
-		s.lettersAre([]int{2, 3, 4, 5, 6, 7, 8, 9, 10, 11})
+		s.lettersAre([]int{2, 3, 4, 5, 6})
 		s.prints("key-2", "group", "parked", s.name)
 		s.produce(13, 14, func(int) string { return "finished" })
 		s.await("the first record", func() any {
 			s.produce(14, 15, ownKey)
 			return s.firstOffset()
 		}, 7)
+		s.awaitCounts(wanted)
 	})
 }
 

@@ -10,7 +10,7 @@ use crate::driver::Job;
 pub struct CompactionDue {
     /// No other need keeps the records below this offset.
     pub wanted: Offset,
-    /// Failed records below this offset have to become dead letters. They are older than the topic's `retention.ms` or
+    /// Failed records that a compaction up to this offset removes have to become dead letters. They are older than the topic's `retention.ms` or
     /// `max.compaction.lag.ms`, or the disk is tight.
     pub overdue: Offset,
 }

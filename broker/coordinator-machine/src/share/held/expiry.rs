@@ -102,11 +102,30 @@ impl SharePartition {
         names: &BTreeMap<i64, Vec<u8>>,
         rules: &Rules,
     ) -> bool {
+        self.expire_failed_except(end, &BTreeSet::new(), names, rules)
+    }
+
+    /// The offsets of the records that [`Self::expire_failed`] would make dead letters, in ascending order.
+    pub fn expiring(&self, end: i64) -> Vec<i64> {
+        let expiring = self.held.expiring(end).into_iter();
+        expiring.map(|(offset, _)| offset).collect()
+    }
+
+    /// As [`Self::expire_failed`], for compaction, which does not remove the records at the offsets `kept`.
+    pub fn expire_failed_except(
+        &mut self,
+        end: i64,
+        kept: &BTreeSet<i64>,
+        names: &BTreeMap<i64, Vec<u8>>,
+        rules: &Rules,
+    ) -> bool {
         if !self.has_names(end, names, rules) {
             return false;
         }
-        let expiring = self.held.expiring(end);
-        for offset in self.keys_needed(end, rules) {
+        let (mut expiring, mut heads) = (self.held.expiring(end), self.keys_needed(end, rules));
+        expiring.retain(|(offset, _)| !kept.contains(offset));
+        heads.retain(|offset| !kept.contains(offset));
+        for offset in heads {
             self.held.leave_placeholder(offset, &names[&offset], rules);
         }
         for (offset, cause) in expiring {
