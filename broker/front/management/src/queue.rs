@@ -168,11 +168,12 @@ async fn put(
     body: Body,
 ) -> Result<Declared, Failure> {
     let direct = api.direct(&visitor, &vhost)?;
-    declare(&direct, &name, &body).await
+    declare(&api, &direct, &name, &body).await
 }
 
 /// Declares a queue as its definition says.
 pub(super) async fn declare(
+    api: &Api,
     direct: &Direct,
     name: &str,
     definition: &Body,
@@ -181,7 +182,7 @@ pub(super) async fn declare(
     let auto_delete = definition.flag("auto_delete")?;
     let mut arguments = definition.table("arguments")?;
     if definition.get(FORMER_TYPE).and_then(Value::as_str) == Some("classic") {
-        arguments = machine::metadata::topology::declared::stored(&arguments);
+        arguments = machine::metadata::topology::declared::stored(&arguments, api.image().level);
     }
     let declared = direct.declare_queue(short(name)?, durable, auto_delete, &arguments);
     let is_new = declared.await?;

@@ -311,7 +311,7 @@ fn declare_queue(image: &mut Image, mut queue: Queue, quorum: bool) -> Result<Re
     };
     let is_recorded = queue.arguments.contains_key(declared::RECORD);
     if image.level >= declared::LEVEL && queue.was_classic() && !is_recorded {
-        queue.arguments = declared::stored(&queue.arguments).into();
+        queue.arguments = declared::stored(&queue.arguments, image.level).into();
     }
     image.next_queue_id += 1;
     if let Some(vhost) = image.vhosts.get_mut(&queue.vhost) {

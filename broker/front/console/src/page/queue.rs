@@ -144,11 +144,8 @@ pub(super) fn ready(visit: &Visit, object: Object<'_>) -> Option<u64> {
 }
 
 fn unknown_arguments(queue: &Queue) -> impl Iterator<Item = Notice> {
-    let warnings = queue
-        .arguments
-        .keys()
-        .filter(|name| *name != machine::metadata::topology::declared::RECORD)
-        .filter_map(|name| api::arguments::warning(name));
+    let names = queue.running_arguments().into_owned().into_keys();
+    let warnings = names.filter_map(|name| api::arguments::warning(&name));
     warnings
         .take(5)
         .map(|warning| Notice::new(Tone::Warning, Problem::internal(warning).sentence()))

@@ -145,7 +145,7 @@ fn one<'a>(
             }
             _ => {
                 let direct = Direct::open(&api.front, &importer(), login, &vhost()?);
-                declare(&direct, kind, &body).await?;
+                declare(api, &direct, kind, &body).await?;
             }
         }
         Ok(LostKeys::new())
@@ -227,9 +227,9 @@ fn whole_number(value: &Argument) -> Option<i64> {
     }
 }
 
-async fn declare(direct: &Direct, kind: &str, body: &Body) -> Result<(), Failure> {
+async fn declare(api: &Api, direct: &Direct, kind: &str, body: &Body) -> Result<(), Failure> {
     match kind {
-        "queues" => drop(queue::declare(direct, name_of(body)?, body).await?),
+        "queues" => drop(queue::declare(api, direct, name_of(body)?, body).await?),
         "exchanges" => {
             body.require(&["type"])?;
             exchange::declare(direct, body.text("name")?, body).await?;

@@ -53,9 +53,7 @@ pub fn converted(queue: &Queue, shard: ShardId) -> Queue {
 /// As [`converted`], with the record of the declared arguments if `level` has it.
 pub(super) fn switched(queue: &Queue, shard: ShardId, level: Level) -> Queue {
     let mut switched = converted(queue, shard);
-    if level >= declared::LEVEL {
-        switched.arguments = Arc::new(declared::stored(&queue.arguments));
-    }
+    switched.arguments = Arc::new(declared::stored(&queue.arguments, level));
     switched
 }
 

@@ -20,6 +20,15 @@ pub const RECORD: &str = "x-former-arguments";
 const QUEUE_TYPE: &str = "x-queue-type";
 
 impl Queue {
+    /// The arguments that the queue runs by, before its overrides: the stored ones without the [`RECORD`].
+    pub fn running_arguments(&self) -> Cow<'_, Table> {
+        let mut shown = Cow::Borrowed(&*self.arguments);
+        if shown.contains_key(RECORD) {
+            shown.to_mut().remove(RECORD);
+        }
+        shown
+    }
+
     /// The arguments as a client has declared them, without the overrides.
     ///
     /// A queue without the [`RECORD`] is shown with the type `classic`, as RabbitMQ 4 shows every classic queue.
@@ -47,7 +56,10 @@ pub(super) fn converted(declared: &Table) -> Table {
 }
 
 /// The stored arguments of a converted queue whose [`Queue::declared_arguments`] are `declared`.
-pub fn stored(declared: &Table) -> Table {
+pub fn stored(declared: &Table, level: Level) -> Table {
+    if level < LEVEL {
+        return converted(declared);
+    }
     // A nested value could take the record beyond the greatest depth of a table.
     let is_kept = |name: &str, value: &Value| {
         is_replaced(name) && !matches!(value, Value::Table(_) | Value::Array(_))

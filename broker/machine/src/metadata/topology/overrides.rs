@@ -6,17 +6,13 @@ use std::sync::Arc;
 use super::super::command::{Refusal, Reply};
 use super::super::image::{Image, Queue};
 use super::deletion::find;
-use super::{declared, stream_bounds};
+use super::stream_bounds;
 use crate::value::{Table, Value};
 
 impl Queue {
     /// The declared arguments with the overrides applied. Policies combine with these.
     pub fn own_arguments(&self) -> Cow<'_, Table> {
-        let mut own = self.overridden(Cow::Borrowed(&self.arguments));
-        if own.contains_key(declared::RECORD) {
-            own.to_mut().remove(declared::RECORD);
-        }
-        own
+        self.overridden(self.running_arguments())
     }
 
     /// [`Self::declared_arguments`] with the overrides applied. Tools read these back.
