@@ -76,7 +76,8 @@ pub(crate) fn of(
         incomplete_count: seen.incomplete_count,
         backups: backups.collect(),
         tiering,
-        unmatched_excludes: schedule.map_or_else(Vec::new, |of| unmatched_excludes(image, of)),
+        unmatched_excludes: schedule
+            .map_or_else(Vec::new, |schedule| unmatched_excludes(image, schedule)),
     }
 }
 

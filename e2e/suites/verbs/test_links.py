@@ -100,5 +100,5 @@ def test_check_warns_of_a_regular_expression_and_accepts_it(cluster):
     text = "\n---\n".join(json.dumps({"apiVersion": "millrace.dev/v1", "kind": kind, "metadata": {"name": name}, "spec": spec}) for kind, name, spec in resources)
     printed = cluster.run("check", "-f", "-", stdin=text).stdout
     fields = ["promote[0]", "kafka.topics.include[0]", "kafka.groups.include[1]", "kafka.groups.exclude[0]", "backup.exclude[0]"]
-    assert re.findall(r"spec\.(\S+): A pattern is no regular expression", printed) == fields
+    assert re.findall(r"spec\.(\S+): A pattern is not a regular expression", printed) == fields
     assert "For '.*', write '*'" in printed and "2 resources are right" in printed

@@ -66,7 +66,7 @@ pub fn unmatched_patterns<'a, 'n>(
 /// A sentence for a pattern that may be meant as a regular expression.
 #[must_use]
 pub fn pattern_advice(pattern: &str) -> Option<String> {
-    const RULE: &str = "A pattern is no regular expression";
+    const RULE: &str = "A pattern is not a regular expression";
     if pattern.contains(['^', '$', '+', '|', '(', '[', '\\']) {
         return Some(format!("{RULE}: * stands for any text."));
     }

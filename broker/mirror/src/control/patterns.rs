@@ -13,7 +13,10 @@ pub(super) fn without_topic(filter: &NameFilter, catalog: &Catalog) -> Vec<LinkF
 
 pub(super) fn without_group(filter: &NameFilter, groups: &[SourceGroup]) -> Vec<LinkFinding> {
     let names = groups.iter().map(|group| group.id.as_str());
-    unmatched("NoGroup", "group", filter, names)
+    let mut findings = unmatched("NoGroup", "group", filter, names);
+    // `*` is the default, and a source needs no groups.
+    findings.retain(|finding| finding.subject != "*");
+    findings
 }
 
 fn unmatched<'a>(

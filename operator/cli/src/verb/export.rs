@@ -94,9 +94,17 @@ fn rows(snapshot: &Snapshot, kind: Kind, has_internal: bool) -> Vec<&String> {
             let listed = topics.filter(|topic| has_internal || !topic.internal);
             listed.map(|topic| &topic.name).collect()
         }
-        Kind::Queue => snapshot.queues.iter().map(|of| &of.name).collect(),
-        Kind::Exchange => snapshot.exchanges.iter().map(|of| &of.name).collect(),
-        Kind::Group => snapshot.groups.iter().map(|of| &of.summary.id).collect(),
+        Kind::Queue => snapshot.queues.iter().map(|listed| &listed.name).collect(),
+        Kind::Exchange => snapshot
+            .exchanges
+            .iter()
+            .map(|listed| &listed.name)
+            .collect(),
+        Kind::Group => snapshot
+            .groups
+            .iter()
+            .map(|listed| &listed.summary.id)
+            .collect(),
     }
 }
 

@@ -138,7 +138,7 @@ impl Form {
         let mut edited = self.fields.iter().filter(|field| field.is_edited);
         let field = edited.find(|field| unread.contains(&field.name))?;
         let message = format!(
-            "this value would have no effect, because it needs {}; change one of the two",
+            "this value would have no effect without {}; clear it, or change the choice",
             field.needs
         );
         Some(Problem::invalid(field.name, message))
@@ -187,7 +187,7 @@ impl Field {
             is_wide: false,
             error: None,
             is_edited: false,
-            needs: "other choices",
+            needs: "another choice",
         }
     }
 
