@@ -55,8 +55,6 @@ def main() -> None:
     read = {metric for metric in read if not metric.startswith("millrace_certificate_")}
     # The scenario `standby` checks this one.
     read.remove("millrace_standby_lag_seconds")
-    # This one has no series before a disk is nearly full.
-    read.remove("millrace_topic_records_removed_before_backup_total")
     binary = os.environ["MILLRACE"]
     with (
         tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as folder,

@@ -208,7 +208,7 @@ impl Driver {
                 partition,
                 older,
                 below,
-            } => self.with(partition, |hosted| hosted.inherit(older, below)),
+            } => self.with(partition, |hosted| hosted.local.inherit(*older, below)),
             Job::Refill {
                 partition,
                 from,

@@ -355,6 +355,9 @@ impl Handle {
             answer = answered => answer.unwrap_or(Err(AppendError::Stopping)),
             () = cut_off => Err(AppendError::CutOff),
         };
+        if answer.is_ok() && self.0.tier.load().is_some() {
+            Box::pin(self.note_versions(epoch)).await;
+        }
         match answer {
             // These errors end a producer. The batches that this log lacks may be in that of a successor.
             Err(

@@ -16,7 +16,7 @@ use model::{Epoch, Offset};
 
 use self::stretch::Stretch;
 use self::table::Table;
-pub(super) use self::table::Verdict;
+pub(super) use self::table::VersionCheck;
 use super::inspect::RecordFault;
 use crate::{Handle, ReadError};
 
@@ -119,7 +119,7 @@ impl KeyVersions {
         Ok(self.next >= end && !self.table.has_open_below(stable_end))
     }
 
-    /// Reads the next part of the older records, after [`Verdict::AwaitsOlder`]. Never waits for the object store.
+    /// Reads the next part of the older records, after [`VersionCheck::AwaitsOlder`]. Never waits for the object store.
     pub(super) fn read_older(&mut self, replica: &Handle, header: &str) -> Result<(), ReadError> {
         if self.older.is_empty() {
             return Ok(());
@@ -137,11 +137,11 @@ impl KeyVersions {
     }
 
     /// `writer` is set for a transactional batch.
-    pub(super) fn judge(&self, offered: &Offered, writer: Option<Producer>) -> Verdict {
+    pub(super) fn judge(&self, offered: &Offered, writer: Option<Producer>) -> VersionCheck {
         self.table.judge(offered, writer, !self.older.is_empty())
     }
 
-    fn is_built_for(&self, epoch: Epoch, header: &str) -> bool {
+    pub(super) fn is_built_for(&self, epoch: Epoch, header: &str) -> bool {
         let built_for = self.built_for.as_ref();
         built_for.is_some_and(|(built_in, name)| *built_in == epoch && name == header)
     }

@@ -38,6 +38,7 @@ use self::store_failures::StoreFailures;
 use self::waits::Waits;
 use crate::Roster;
 
+pub use commitlog::Purged;
 pub use run::Run;
 
 /// Between two tries while nobody leads, doubled up to the longest.
@@ -219,6 +220,22 @@ impl Leaders {
         loop {
             if let Answer::Ends(ends) = self.ask(partition, Question::Ends).await? {
                 return Ok(ends);
+            }
+        }
+    }
+
+    /// The tombstones and markers that the leader's log has lost, for a reader that keeps a copy of a compacted topic.
+    /// The default below level 11, where nothing is purged while a replica is outside the ISR.
+    ///
+    /// # Errors
+    /// [`Gone`].
+    pub async fn purged(&self, partition: TopicPartition) -> Result<Purged, Gone> {
+        if self.0.metadata.image().level < crate::COPY_AGAIN_LEVEL {
+            return Ok(Purged::default());
+        }
+        loop {
+            if let Answer::Purged(purged) = self.ask(partition, Question::Purged).await? {
+                return Ok(purged);
             }
         }
     }

@@ -82,6 +82,8 @@ pub use tuning::Tuner;
 
 use driver::{Context, Job, Mailbox};
 
+/// From this level on, every broker copies a log again if it has missed a tombstone or a marker.
+const COPY_AGAIN_LEVEL: machine::metadata::feature::Level = machine::metadata::feature::Level(11);
 /// Where the logs of a data directory are.
 const PARTITIONS: &str = "partitions";
 /// The kernel's file times advance at least this often. A stop waits so long, so that any later write to a segment

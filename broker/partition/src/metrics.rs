@@ -28,7 +28,7 @@ struct Inner {
     isr_expands: Counter,
     producers_evicted: Counter,
     records: Family<TopicLabel, Counter>,
-    removed_before_backup: Family<TopicLabel, Counter>,
+    removed_before_backup: Family<RemovalLabels, Counter>,
     scrubbed_bytes: Counter,
     damaged: Counter,
     repaired: Counter,
@@ -37,6 +37,19 @@ struct Inner {
 #[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
 struct TopicLabel {
     topic: String,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
+struct RemovalLabels {
+    topic: String,
+    cause: &'static str,
+}
+
+/// The cause of a removal of records that the backup lacks.
+#[derive(Clone, Copy)]
+pub(super) enum Removal {
+    FullDisk,
+    DeleteRecords,
 }
 
 /// Gauges counted at the time of a scrape: idle partitions cost nothing in between.
@@ -71,7 +84,7 @@ impl Metrics {
             );
             registry.register(
                 "records_removed_before_backup",
-                "Offsets that retention or compaction passed on a nearly full disk before the backup had confirmed them",
+                "Offsets that were deleted or compacted before the backup had confirmed them",
                 self.0.removed_before_backup.clone(),
             );
             registry.register_collector(Box::new(Waiting {
@@ -134,11 +147,15 @@ impl Metrics {
         self.0.records.get_or_create(&label).clone()
     }
 
-    pub(super) fn removed_before_backup(&self, topic: &str, count: u64) {
-        let label = TopicLabel {
+    pub(super) fn removed_before_backup(&self, topic: &str, cause: Removal, count: u64) {
+        let labels = RemovalLabels {
             topic: topic.to_owned(),
+            cause: match cause {
+                Removal::FullDisk => "full_disk",
+                Removal::DeleteRecords => "delete_records",
+            },
         };
-        (self.0.removed_before_backup.get_or_create(&label)).inc_by(count);
+        (self.0.removed_before_backup.get_or_create(&labels)).inc_by(count);
     }
 
     pub(super) fn producers_evicted(&self, count: u64) {

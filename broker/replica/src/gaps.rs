@@ -62,11 +62,9 @@ impl Local {
     }
 
     /// Whether the leader may have purged a tombstone or a marker that belongs to records of this log.
-    ///
-    /// It has not if this log was copied from one with the same purges, which had lost those records before.
     pub(crate) fn may_miss(&self, leaders: Purged) -> bool {
         let (start, end) = (self.log.start_offset(), self.log.end_offset());
-        start < end && end < leaders.below && self.reader.purged() != leaders
+        start < end && leaders.may_be_missed(end, self.reader.purged())
     }
 
     /// Precedes the append of the leader's batches. The log then lacks the same tombstones and markers as the leader's.

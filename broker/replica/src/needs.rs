@@ -8,7 +8,7 @@ impl Local {
     pub fn needs(&self, room: Room) -> Needs {
         let start = self.log.start_offset();
         Needs::new(room)
-            .with(Need::Unreadable, self.readable_end())
+            .with(Need::NotYetVisible, self.readable_end())
             .with(Need::OpenTransaction, self.last_stable_offset())
             .with(Need::DelayedRecord, self.holding.oldest())
             .with(
@@ -23,7 +23,8 @@ impl Local {
             )
     }
 
-    fn has_absent_replica(&self) -> bool {
+    /// Whether a replica is outside the ISR.
+    pub fn has_absent_replica(&self) -> bool {
         let membership = self.machine.membership();
         membership.in_sync.len() < membership.replicas.len()
     }

@@ -44,9 +44,10 @@ groups:
             A restore to a time in the gap gets the point before it.
       # Each broker counts for itself, and its series appears with its first removal, so series are judged one by one:
       # one has increased, or differs from its last earlier value, or was missing from a successful scrape.
+      # Kafka Streams deletes its newest records all the time, so DeleteRecords counts only while the store fails.
       - alert: MillraceBackupOvertaken
         expr: |
-          sum by (namespace, cluster, topic) (
+          sum by (namespace, cluster, topic) ((
             increase(millrace_topic_records_removed_before_backup_total[15m]) > 0
             or
             (
@@ -61,15 +62,19 @@ groups:
               and on (namespace, pod, instance)
               up offset 15m == 1
             )
-          )
+          ) unless (
+            last_over_time(millrace_topic_records_removed_before_backup_total{cause="delete_records"}[15m])
+            unless on (namespace, cluster)
+            max_over_time(millrace_object_store_failing[15m]) > 0
+          ))
         labels: { severity: warning }
         annotations:
           runbook: docs/runbooks/backup-overtaken.md
           dashboard: /d/millrace-topic?var-namespace={{ $labels.namespace }}&var-cluster={{ $labels.cluster }}&var-topic={{ $labels.topic }}
           summary: Records of {{ $labels.topic }} were removed before their backup
           description: |
-            A disk of cluster {{ $labels.namespace }}/{{ $labels.cluster }} was nearly full, so retention or compaction of topic
-            {{ $labels.topic }} did not wait for the backup. `millrace backup status` says why the backup is behind.
+            A nearly full disk or DeleteRecords removed records of topic {{ $labels.topic }} in cluster
+            {{ $labels.namespace }}/{{ $labels.cluster }} that the backup lacks. `millrace backup status` says why the backup is behind.
       - alert: MillraceBackupCollided
         expr: |
           max by (namespace, cluster) (last_over_time(millrace_backup_collided[5m])) > 0

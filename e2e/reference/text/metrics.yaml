@@ -166,6 +166,7 @@ descriptions:
   millrace_tiering_loaded_bytes_total: Bytes of blocks that this broker has downloaded for readers.
   millrace_tiering_read_bytes_total: Bytes of batches that readers got from the object store.
   millrace_tiering_read_errors_total: Reads of tiered records that failed. The log names the cause.
+  millrace_topic_records_removed_before_backup_total: Offsets that were deleted or compacted before the backup had confirmed them. `cause` is `full_disk` or `delete_records`. Only a broker with an object store has it.
   millrace_topic_records_total: Records appended to the partitions of the topic that this broker leads.
   millrace_topic_waiting_records: Records that wait for the topic's delivery delay or for their `millrace-deliver-at` time.
   millrace_unclean_election_timestamp_seconds: Unix time of the latest unclean election, or 0. A broker does not know of elections before the snapshot that it started from.

@@ -1,12 +1,16 @@
-"""Compaction and local retention with replicas that were away, and with timestamps in the future."""
+"""Compaction and retention with replicas that were away, timestamps in the future, and a backup that is behind."""
 
 import contextlib
+import shutil
+import signal
+import socket
 import time
 
+import wire
 from confluent_kafka import ConsumerGroupTopicPartitions, KafkaException, TopicPartition
 from confluent_kafka.admin import AdminClient
 from tiers import FEW_COORDINATORS, Tiering, Topic, holders
-from waiting import DEADLINE_S, until
+from waiting import DEADLINE_S, free_port, until
 
 EAGER = FEW_COORDINATORS | {
     "log.cleaner.backoff.ms": 100,
@@ -81,6 +85,28 @@ class Compaction(Tiering):
         listed = until("the groups", lambda: admin.list_consumer_groups().result().valid)
         self.assertEqual([group.group_id for group in listed], ["kept-group"])
 
+    def test_cleared_retained_messages_stay_cleared_on_a_broker_that_was_paused(self):
+        self.brokers = self.cluster(3, EAGER)
+        for broker in self.brokers.brokers:
+            broker.ports["MQTT"] = free_port()
+        self.brokers.start()
+        kept, cleared = b"z", [b"cleared/%d" % number for number in range(5)]
+        first = self.enterContext(Mqtt(self.brokers.brokers[0]))
+        for name in [*cleared, kept]:
+            first.retain(name, b"value")
+        topic = Topic(self.brokers, "__millrace_mqtt_retained")
+        topic.move([0, 1, 2])
+        away = self.brokers.brokers[2]
+        self.assertEqual(self.enterContext(Mqtt(away)).retained_up_to(kept), [*cleared, kept])
+        away.process.send_signal(signal.SIGSTOP)
+        until("the shrink of the ISR", lambda: away.node not in topic.state()["isr"])
+        for name in cleared:
+            first.retain(name, b"")
+        self.await_purge(lambda: topic.segments(topic.leader()), b"cleared/", lambda: first.retain(kept, b"value"))
+        away.process.send_signal(signal.SIGCONT)
+        until("the return to the ISR", lambda: away.node in topic.state()["isr"])
+        self.assertEqual(self.enterContext(Mqtt(away)).retained_up_to(kept), [kept])
+
     def test_a_new_replica_hides_aborted_records_whose_marker_the_next_leader_has_purged(self):
         self.start(3)
         lazy, eager, new = self.brokers.brokers
@@ -127,6 +153,72 @@ class Compaction(Tiering):
         self.write([(None, b"later")])
         self.assertEqual(topic.await_tiered(), 2)
         self.assertEqual(self.brokers.values("events"), [b"ahead", b"later"])
+
+    def behind_its_backup(self, settings):
+        """The backup has the first 3 of the topic's 10 records, and its store has failed."""
+        store = self.folder()
+        self.brokers = self.backed_up(store, settings=FEW_COORDINATORS | {"log.retention.check.interval.ms": 100} | settings)
+        topic = Topic(self.brokers).create({})
+        self.write([(None, b"backed up")] * 3)
+        self.brokers.await_point()
+        store.path.rename(self.scratch() / "away")
+        store.path.touch()
+        self.addCleanup(lambda: store.path.unlink() or store.path.mkdir())
+        self.write([(None, b"only here")] * 7)
+        return topic
+
+    def await_count(self, topic, cause):
+        until("the deletion", lambda: topic.offset(wire.EARLIEST) == 10)
+        counted = f'millrace_topic_records_removed_before_backup_total{{topic="events",cause="{cause}"}} 7\n'
+        until("the count", lambda: counted.encode() in self.brokers.running().http("ADMIN", "GET", "/metrics"))
+
+    def test_records_that_a_tight_disk_removes_before_their_backup_are_counted(self):
+        disk = shutil.disk_usage(self.scratch())
+        topic = self.behind_its_backup({"millrace.disk.free.limit.bytes": max(disk.free - disk.total // 20, disk.free // 2)})
+        topic.configure({"retention.ms": 1})
+        self.await_count(topic, "full_disk")
+
+    def test_records_that_are_deleted_before_their_backup_are_counted(self):
+        topic = self.behind_its_backup({})
+        self.brokers.millrace("topic", "trim", topic.name, "--before", 10)
+        self.await_count(topic, "delete_records")
+
+
+class Mqtt(contextlib.AbstractContextManager):
+    """A client of version 3.1.1 whose packets are shorter than 128 bytes."""
+
+    def __init__(self, broker):
+        self.socket = socket.create_connection(("127.0.0.1", broker.ports["MQTT"]), DEADLINE_S)
+        self.input = self.socket.makefile("rb")
+        self.send(0x10, self.text(b"MQTT") + b"\x04\xc2\0\0" + self.text(b"") + self.text(b"guest") * 2)
+        assert self.receive() == (0x20, b"\0\0")
+
+    def __exit__(self, *_):
+        self.socket.close()
+
+    @staticmethod
+    def text(text):
+        return len(text).to_bytes(2) + text
+
+    def send(self, kind, body):
+        self.socket.sendall(bytes([kind, len(body)]) + body)
+
+    def receive(self):
+        kind, length = self.input.read(2)
+        return kind, self.input.read(length)
+
+    def retain(self, name, value):
+        self.send(0x33, self.text(name) + b"\0\1" + value)
+        assert self.receive() == (0x40, b"\0\1")
+
+    def retained_up_to(self, last):
+        """Retained messages come in the order of their topics."""
+        self.send(0x82, b"\0\1" + self.text(b"#") + b"\0")
+        names = []
+        while last not in names:
+            kind, body = self.receive()
+            names += [body[2 : 2 + body[1]]] if kind == 0x31 else []
+        return names
 
 
 def base_offsets(segments):

@@ -1,11 +1,11 @@
-"""A leader that has never seen a tiered batch gets its retry while the store is away."""
+"""Producers write to a tiered partition while the store is away."""
 
 import shutil
 import time
 
 import wire
 from tiers import TIERED, Tiering, Topic, value
-from waiting import until
+from waiting import DEADLINE_S, until
 
 NOT_LEADER = 6
 # Longer than the five seconds for which the release 0.3.0 waited for the store.
@@ -51,12 +51,35 @@ class Retries(Tiering):
         self.topic.cluster.millrace("topic", "trim", self.topic.name, "--before", 1)
         self.assertEqual(self.write(self.batch), 1)
 
-    def test_disabling_the_copies_to_an_empty_store_ends_the_wait(self):
+    def test_a_retry_also_waits_for_an_unmounted_store_that_takes_no_copies(self):
         self.store.path.mkdir(exist_ok=True)
+        self.topic.configure({"remote.log.copy.disable": "true"})
+        log = self.topic.leader().log
+        refusals = log.read_text().count("to recognise retries")
+        until("two more requests to the store", lambda: log.read_text().count("to recognise retries") > refusals + 1)
         self.assertEqual(self.send(self.batch)[0], NOT_LEADER)
-        self.topic.configure({"remote.log.copy.disable": "true", "local.retention.ms": -2})
-        self.assertEqual(self.write(self.batch), 1)
+        self.put_back()
+        self.assertEqual(self.write(self.batch), 0)
 
     def put_back(self):
         """A broker may have created the folder again."""
         shutil.copytree(self.away, self.store.path, dirs_exist_ok=True)
+
+
+class Versions(Tiering):
+    def test_a_leader_that_has_checked_every_record_writes_while_the_store_is_away(self):
+        store = self.folder()
+        topic = Topic(self.tiering(store)).create(TIERED | {"millrace.key.version.header": "version"})
+        producer, errors = topic.cluster.producer(), []
+
+        def write(version):
+            producer.produce(topic.name, b"value", b"key", headers={"version": version}, on_delivery=lambda error, _: errors.append(error))
+            self.assertEqual(producer.flush(DEADLINE_S), 0)
+
+        write("2")
+        topic.await_tiered()
+        store.path.rename(self.scratch() / "away")
+        self.addCleanup(store.path.mkdir, exist_ok=True)
+        write("3")
+        write("1")
+        self.assertEqual([error and error.name() for error in errors], [None, None, "INVALID_RECORD"])

@@ -39,6 +39,13 @@ impl PurgeLimit {
 }
 
 impl Purged {
+    /// Whether a copy that continues at `next` may lack a tombstone or a marker for one of its records.
+    ///
+    /// It does not if it was begun from a log with the same purges, which had lost those records before.
+    pub fn may_be_missed(self, next: Offset, begun_from: Self) -> bool {
+        next < self.below && self != begun_from
+    }
+
     /// For a log without the file: an older release may have purged anything that it has compacted.
     pub(crate) fn unknown(compacted_to: Offset, compacted_bytes: u64) -> Self {
         match compacted_to > Offset(0) {

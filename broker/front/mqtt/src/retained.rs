@@ -15,7 +15,7 @@ use std::time::Duration;
 
 use broker_coordinator::runtime::Runtime;
 use broker_partition::Roster;
-use broker_partition::leaders::Leaders;
+use broker_partition::leaders::{Gone, Leaders, Purged};
 use broker_peer::Mesh;
 use broker_runtime::clock::wall_ms;
 use broker_vhost::Front;
@@ -36,6 +36,7 @@ use crate::message::Message;
 use crate::remote::{self, Question};
 
 /// How often a broker without subscribers reads the topic, so that it sees each tombstone before compaction removes it.
+/// A broker that has missed one reads the whole topic again.
 const FOLLOW_INTERVAL: Duration = Duration::from_secs(5);
 
 /// How long a subscriber waits for the writes that this broker has under way.
@@ -66,6 +67,10 @@ pub(crate) struct Retained {
 struct Reading {
     partition: Option<TopicPartition>,
     next: Offset,
+    /// Of the log when the index was begun.
+    begun_from: Purged,
+    /// The reads from this offset on may have passed a purged tombstone.
+    unchecked_from: Option<Offset>,
     /// The index has every message that was committed before this time.
     complete_at: Option<Instant>,
 }
@@ -224,26 +229,55 @@ impl Retained {
             return;
         };
         let began = Instant::now();
-        let Ok(ends) = self.leaders.ends(partition).await else {
-            return;
-        };
-        if ends.end < reading.next {
-            // An unclean election or a restore has cut the log.
-            reading.next = ends.start;
-            self.index.write().clear();
+        if self.read_to_end(partition, &mut reading).await.is_ok() {
+            reading.complete_at = Some(began);
         }
-        while reading.next < ends.end {
-            let Ok(run) = self
-                .leaders
-                .read(partition, reading.next, READ_BYTES_MAX)
-                .await
-            else {
-                return;
+    }
+
+    async fn read_to_end(
+        &self,
+        partition: TopicPartition,
+        reading: &mut Reading,
+    ) -> Result<(), Gone> {
+        let ends = self.leaders.ends(partition).await?;
+        // An unclean election or a restore has cut the log.
+        let mut begins = ends.end < reading.next || reading.next == Offset(0);
+        loop {
+            if begins {
+                reading.begun_from = self.leaders.purged(partition).await?;
+                (reading.next, reading.unchecked_from) = (ends.start, None);
+                self.index.write().clear();
+            }
+            // A caller may give up between two reads.
+            reading.unchecked_from.get_or_insert(reading.next);
+            self.read_until(partition, ends.end, &mut reading.next)
+                .await?;
+            let from = reading.unchecked_from.filter(|from| *from < reading.next);
+            begins = match from {
+                Some(from) => {
+                    (self.leaders.purged(partition).await?).may_be_missed(from, reading.begun_from)
+                }
+                None => false,
             };
+            if !begins {
+                reading.unchecked_from = None;
+                return Ok(());
+            }
+        }
+    }
+
+    async fn read_until(
+        &self,
+        partition: TopicPartition,
+        end: Offset,
+        next: &mut Offset,
+    ) -> Result<(), Gone> {
+        while *next < end {
+            let run = self.leaders.read(partition, *next, READ_BYTES_MAX).await?;
             if run.is_at_end() {
                 break;
             }
-            reading.next = run.next_offset();
+            *next = run.next_offset();
             let mut index = self.index.write();
             for record in run {
                 index.apply(&record);
@@ -251,7 +285,7 @@ impl Retained {
             self.count
                 .set(i64::try_from(index.len()).unwrap_or(i64::MAX));
         }
-        reading.complete_at = Some(began);
+        Ok(())
     }
 
     async fn read(&self, offset: Offset, bytes: u32) -> Option<Bytes> {

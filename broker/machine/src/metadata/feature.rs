@@ -28,7 +28,9 @@
 //! Level 10 also has the requests of [`super::link`]. From it on messages have an original, so MQTT, AMQP 1.0 and STOMP are served.
 //! Level 10 also has link credit, the reasons of refused publishes, and the annotations that consumers add to messages.
 //! Level 11 has the requests of [`super::seal`], and shards that close a queue for a seal.
-//! Level 11 also has the bounds of tiered producers ([`super::tier::TieredProducers`]).
+//! Level 11 also has the bounds of tiered producers ([`super::tier::TieredProducers`]), and [`super::topology::declared`] arguments.
+//! From it on, shards count the records that a feed skips, jobs store their positions, and share groups store their stopped keys and their deletion.
+//! From level 11 on, compaction also purges tombstones and markers while a replica is outside the ISR.
 //!
 //! A new cluster is at the newest level from its first broker on, as Kafka formats them.
 

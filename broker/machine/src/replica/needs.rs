@@ -1,11 +1,13 @@
 //! Decides which records of a log are still needed. Every kind of cleaning asks here how far it may go.
 //!
-//! A feature that reads the log later adds a [`Need`], and its row to [`Need::rule`].
+//! A feature that reads the log later adds a [`Need`], and its row to `Need::rules`.
 
 #[cfg(test)]
 mod tests;
 
 use model::Offset;
+
+const CLEANINGS: usize = 5;
 
 /// The ways in which records leave a log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -25,7 +27,7 @@ pub enum Cleaning {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Need {
     /// Consumers cannot read them yet: they are not committed, or wait for the topic's delivery delay.
-    Unreadable,
+    NotYetVisible,
     /// A record of an open transaction must not replace a committed one.
     OpenTransaction,
     /// A record waits for its delivery time.
@@ -72,46 +74,43 @@ enum Rule {
     /// Stops while the disk has more room than this.
     StopsUntil(Room),
     /// Waits for a limited time, and not on a tight disk.
-    IsDelayed,
+    Delayed,
 }
-
-const NEEDS: usize = Need::AbsentReplica as usize + 1;
 
 /// The needs of one replica at one moment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Needs {
     room: Room,
-    /// By [`Need`].
-    first: [Option<(Need, Offset)>; NEEDS],
+    /// By [`Cleaning`]: the first offset that it must not touch, and whether it is delayed.
+    outcomes: [(Offset, bool); CLEANINGS],
 }
 
 impl Need {
-    fn rule(self, cleaning: Cleaning) -> Rule {
-        use Cleaning::{Compaction, LocalRetention, Purge, Retention};
-        match (self, cleaning) {
-            (Self::Unreadable | Self::DelayedRecord, _)
-            | (Self::OpenTransaction | Self::DelayedBatch | Self::Tiered, Compaction)
-            | (Self::TieredDelayedRecord, Retention | LocalRetention)
-            | (Self::OnlyCopy, LocalRetention)
-            | (Self::HeldRestore, Retention | Purge) => Rule::Stops,
-            (Self::Backup, Retention | Compaction)
-            | (Self::FedQueue, Retention)
-            | (Self::Upload, LocalRetention) => Rule::StopsUntil(Room::Tight),
-            (Self::FailedRecord, Retention | Compaction) | (Self::CopyingReplica, Purge) => {
-                Rule::StopsUntil(Room::Exhausted)
+    /// By [`Cleaning`]: retention, local retention, compaction, purge, DeleteRecords.
+    fn rules(self) -> [Rule; CLEANINGS] {
+        use Rule::{Delayed, GoesOn, Stops};
+        const TIGHT: Rule = Rule::StopsUntil(Room::Tight);
+        const EXHAUSTED: Rule = Rule::StopsUntil(Room::Exhausted);
+        match self {
+            Self::NotYetVisible | Self::DelayedRecord => [Stops; CLEANINGS],
+            Self::OpenTransaction | Self::DelayedBatch | Self::Tiered => {
+                [GoesOn, GoesOn, Stops, GoesOn, GoesOn]
             }
-            (Self::AbsentReplica, Purge) => Rule::IsDelayed,
-            _ => Rule::GoesOn,
+            Self::TieredDelayedRecord => [Stops, Stops, GoesOn, GoesOn, GoesOn],
+            Self::FailedRecord => [EXHAUSTED, GoesOn, EXHAUSTED, GoesOn, GoesOn],
+            Self::FedQueue => [TIGHT, GoesOn, GoesOn, GoesOn, GoesOn],
+            Self::Backup => [TIGHT, GoesOn, TIGHT, GoesOn, GoesOn],
+            Self::Upload => [GoesOn, TIGHT, GoesOn, GoesOn, GoesOn],
+            Self::OnlyCopy => [GoesOn, Stops, GoesOn, GoesOn, GoesOn],
+            Self::HeldRestore => [Stops, GoesOn, GoesOn, Stops, GoesOn],
+            Self::CopyingReplica => [GoesOn, GoesOn, GoesOn, EXHAUSTED, GoesOn],
+            Self::AbsentReplica => [GoesOn, GoesOn, GoesOn, Delayed, GoesOn],
         }
     }
 
     /// Whether the cleaning stops at a record with this need.
     pub fn stops(self, cleaning: Cleaning, room: Room) -> bool {
-        match self.rule(cleaning) {
-            Rule::Stops => true,
-            Rule::StopsUntil(least) => room < least,
-            Rule::GoesOn | Rule::IsDelayed => false,
-        }
+        Needs::new(room).with(self, Offset(0)).limit(cleaning) == Offset(0)
     }
 }
 
@@ -120,42 +119,51 @@ impl Needs {
     pub fn new(room: Room) -> Self {
         Self {
             room,
-            first: [None; NEEDS],
+            outcomes: [(Offset(i64::MAX), false); CLEANINGS],
         }
     }
 
     /// Adds that the records from `first` on are needed. `None` adds nothing.
     #[must_use]
     pub fn with(mut self, need: Need, first: impl Into<Option<Offset>>) -> Self {
-        let lowest = first.into().into_iter().chain(self.first(need)).min();
-        if let Some(slot) = self.first.get_mut(need as usize) {
-            *slot = lowest.map(|first| (need, first));
+        let Some(first) = first.into() else {
+            return self;
+        };
+        for ((limit, is_delayed), rule) in self.outcomes.iter_mut().zip(need.rules()) {
+            match rule {
+                Rule::GoesOn => {}
+                Rule::StopsUntil(least) if self.room >= least => {}
+                Rule::Stops | Rule::StopsUntil(_) => *limit = first.min(*limit),
+                Rule::Delayed => *is_delayed |= self.room == Room::Enough,
+            }
         }
         self
     }
 
-    /// The first offset with that need.
-    pub fn first(&self, need: Need) -> Option<Offset> {
-        let slot = self.first.get(need as usize)?;
-        slot.map(|(_, first)| first)
-    }
-
     /// The cleaning touches no record from this offset on.
     pub fn limit(&self, cleaning: Cleaning) -> Offset {
-        let stopping = self
-            .all()
-            .filter(|(need, _)| need.stops(cleaning, self.room));
-        let firsts = stopping.map(|(_, first)| first);
-        firsts.min().unwrap_or(Offset(i64::MAX))
+        self.outcome(cleaning).0
     }
 
     /// Whether the cleaning waits for longer than the topic asks.
     pub fn delays(&self, cleaning: Cleaning) -> bool {
-        let is_delaying = |(need, _): (Need, Offset)| need.rule(cleaning) == Rule::IsDelayed;
-        self.room == Room::Enough && self.all().any(is_delaying)
+        self.outcome(cleaning).1
     }
 
-    fn all(&self) -> impl Iterator<Item = (Need, Offset)> {
-        self.first.iter().flatten().copied()
+    fn outcome(&self, cleaning: Cleaning) -> (Offset, bool) {
+        let [
+            retention,
+            local_retention,
+            compaction,
+            purge,
+            delete_records,
+        ] = self.outcomes;
+        match cleaning {
+            Cleaning::Retention => retention,
+            Cleaning::LocalRetention => local_retention,
+            Cleaning::Compaction => compaction,
+            Cleaning::Purge => purge,
+            Cleaning::DeleteRecords => delete_records,
+        }
     }
 }

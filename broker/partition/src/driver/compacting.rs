@@ -78,14 +78,19 @@ impl Hosted {
     fn ask_groups(&self, needs: &Needs, wall_ms: i64) -> Result<(), Error> {
         let log = self.local.log();
         let wanted = needs.limit(Cleaning::Compaction).min(log.active_base());
+        let is_due = |upto| log.begin_compaction(upto, wall_ms).map(|due| due.is_some());
         let waits = self.local.machine().is_leading()
+            && self.local.fault().is_none()
             && self.waits_for_groups(Cleaning::Compaction)
-            && wanted > log.compacted_to().max(log.start_offset());
-        let overdue = || match self.context.space.room() {
-            Room::Enough => {
-                log.start_after(self.settings().failed_records_retention(), wall_ms, wanted)
-            }
-            Room::Tight | Room::Exhausted => Ok(wanted),
+            && is_due(wanted)?;
+        let overdue = || {
+            let overdue = match self.context.space.room() {
+                Room::Enough => {
+                    log.start_after(self.settings().failed_records_retention(), wall_ms, wanted)?
+                }
+                Room::Tight | Room::Exhausted => wanted,
+            };
+            Ok::<_, Error>(if is_due(overdue)? { overdue } else { Offset(0) })
         };
         let due = waits.then(overdue).transpose()?;
         *self.shared.compaction_due.lock() = due.map(|overdue| CompactionDue { wanted, overdue });
@@ -148,8 +153,9 @@ impl Hosted {
                 self.not_compacted(&error);
             }
         }
-        let compacted = before..self.local.log().compacted_to();
-        self.count_unbacked(Cleaning::Compaction, compacted);
+        if !self.context.keeps_for_backup() {
+            self.count_unbacked(before..self.local.log().compacted_to());
+        }
         // The followers of a guarded topic compact only as far as their leader.
         self.news.watermark_moved |= self.local.machine().is_leading();
         self.context.roster.changed();

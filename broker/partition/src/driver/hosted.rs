@@ -454,7 +454,7 @@ impl Hosted {
             changed
         });
         if let Some(deleted) = deleted {
-            self.count_unbacked(Cleaning::Retention, deleted);
+            self.count_unbacked(deleted);
         }
         self.news.watermark_moved |= leading && watermark_moved;
         self.news.records_changed |= leading && start_moved;

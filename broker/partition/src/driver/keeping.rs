@@ -2,15 +2,11 @@
 
 use std::ops::Range;
 
-use machine::metadata::feature::Level;
 use machine::replica::needs::{Cleaning, Need, Needs};
 use model::Offset;
 
 use super::{Context, hosted::Hosted};
-use crate::clock;
-
-/// From this level on, every follower copies the log again if it has missed a tombstone or a marker.
-const COPY_AGAIN_LEVEL: Level = Level(11);
+use crate::{COPY_AGAIN_LEVEL, clock, metrics::Removal};
 
 impl Context {
     /// Whether leaders keep the records that the store lacks.
@@ -43,7 +39,7 @@ impl Hosted {
     pub(super) fn needs(&self) -> Needs {
         let image = self.context.proposals.metadata.image();
         let own = self.local.needs(self.context.space.room());
-        let absent = own.first(Need::AbsentReplica);
+        let may_not_copy_again = image.level < COPY_AGAIN_LEVEL && self.local.has_absent_replica();
         let tier = self.local.tier();
         let waiting = tier
             .filter(|tier| tier.needed_from() < tier.end() && self.settings().copies_to_store());
@@ -63,7 +59,7 @@ impl Hosted {
             )
             .with(
                 Need::CopyingReplica,
-                absent.filter(|_| image.level < COPY_AGAIN_LEVEL),
+                may_not_copy_again.then_some(Offset(0)),
             )
     }
 
@@ -79,14 +75,15 @@ impl Hosted {
             && Need::FailedRecord.stops(cleaning, self.context.space.room())
     }
 
-    /// Counts the offsets in `cleaned` that the cleaning has not kept for the backup, for lack of room.
-    pub(super) fn count_unbacked(&self, cleaning: Cleaning, cleaned: Range<Offset>) {
-        if Need::Backup.stops(cleaning, self.context.space.room()) {
-            return;
-        }
+    /// Counts the offsets in `cleaned` that the backup lacks. With enough room only DeleteRecords passes them.
+    pub(super) fn count_unbacked(&self, cleaned: Range<Offset>) {
         let first = self.unbacked_from().unwrap_or(cleaned.end);
         if let Ok(count @ 1..) = u64::try_from(cleaned.end.0 - first.max(cleaned.start).0) {
-            (self.context.metrics).removed_before_backup(&self.topic, count);
+            let cause = match self.context.keeps_for_backup() {
+                true => Removal::DeleteRecords,
+                false => Removal::FullDisk,
+            };
+            (self.context.metrics).removed_before_backup(&self.topic, cause, count);
         }
     }
 

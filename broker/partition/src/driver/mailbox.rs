@@ -42,8 +42,7 @@ pub(crate) enum Job {
     /// See [`replica::Local::inherit`].
     Inherit {
         partition: TopicPartition,
-        /// `None` if an object is missing or damaged.
-        older: Option<Box<Producers>>,
+        older: Box<Producers>,
         below: Offset,
     },
     /// See [`replica::Local::refill`]. `None` if an object is missing or damaged.

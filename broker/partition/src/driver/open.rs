@@ -21,6 +21,7 @@ use crate::{
     backup::Pins,
     clock,
     handle::{Progress, Role, Shared, Snapshot},
+    metrics::Removal,
     nearby::Nearby,
     settings::Settings,
 };
@@ -62,6 +63,11 @@ impl Hosted {
         // While nobody looked some may have become too old.
         local.expire_producers(context.producers_since_ms(clock::wall_ms()));
         local.delay_delivery(settings.delay(), clock::wall_ms());
+        if context.remote.has_store() {
+            context
+                .metrics
+                .removed_before_backup(topic, Removal::FullDisk, 0);
+        }
         let shared = Arc::new(Shared {
             partition,
             mailbox: mailbox.clone(),

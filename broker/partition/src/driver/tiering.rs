@@ -10,7 +10,6 @@ use commitlog::{Error, Retention};
 use machine::metadata::archive::LEVEL;
 use machine::metadata::tier::{PRODUCERS_LEVEL, Tier};
 use machine::replica::needs::Cleaning;
-use machine::replica::producers::Producers;
 use model::{Offset, TopicPartition};
 use replica::{Effect, NotDeleted, Refill};
 
@@ -147,18 +146,6 @@ impl Hosted {
         // After a failure the next maintenance asks again.
         if self.local.lacks_records() != before {
             self.ask_for_records(now_ms);
-        }
-    }
-
-    /// Applies the keeper's answer to a request for the producers below `below`. `None` means a missing or damaged object.
-    pub(super) fn inherit(&mut self, older: Option<Box<Producers>>, below: Offset) {
-        match older {
-            Some(older) => self.local.inherit(*older, below),
-            None if self.settings().copies_to_store() => {}
-            None => {
-                tracing::error!(partition = %self.partition, "the replica gives up the producers of its tiered records; a retried batch of theirs is stored twice");
-                self.local.inherit(Producers::default(), below);
-            }
         }
     }
 

@@ -11,7 +11,7 @@ use super::{Handle, Role};
 use crate::append::{Append, AppendError, Unchecked, stale};
 use crate::driver::Job;
 use crate::inspect::Inspector;
-use crate::key_versions::{Offered, Verdict};
+use crate::key_versions::{Offered, VersionCheck};
 use crate::read::ReadError;
 
 /// No replica leads in this epoch, so the driver refuses the batch and remembers its producer.
@@ -77,18 +77,23 @@ impl Handle {
         };
         match verdict {
             None => Ok(UNJUDGED),
-            Some(Verdict::Passes) => Ok(epoch),
+            Some(VersionCheck::Passes) => Ok(epoch),
             Some(_) if !self.would_write(header).await => Ok(epoch),
-            Some(Verdict::Fails(faults)) => Err(stale(inspector, faults)),
+            Some(VersionCheck::Fails(faults)) => Err(stale(inspector, faults)),
             // The marker needs the turn too, so the batch cannot wait for it here.
-            Some(Verdict::AwaitsMarker | Verdict::AwaitsOlder) => Ok(UNJUDGED),
+            Some(VersionCheck::AwaitsMarker | VersionCheck::AwaitsOlder) => Ok(UNJUDGED),
         }
     }
 
     /// `None` if the log cannot be read. Each step is short, and a request that gives up leaves the progress to the next.
-    async fn verdict(&self, epoch: Epoch, header: &Header, offered: &Offered) -> Option<Verdict> {
+    async fn verdict(
+        &self,
+        epoch: Epoch,
+        header: &Header,
+        offered: &Offered,
+    ) -> Option<VersionCheck> {
         let Some(name) = self.0.settings.load().topic().key_version_header.clone() else {
-            return Some(Verdict::Passes);
+            return Some(VersionCheck::Passes);
         };
         let writer = header.is_transactional().then(|| header.producer());
         let (mut progress, mut deadline) = (self.progress(), None);
@@ -108,12 +113,14 @@ impl Handle {
             let goes_on = match self.0.inflaters.run(step).await? {
                 Ok(false) => true,
                 Ok(true) => match self.0.key_versions.lock().judge(offered, writer) {
-                    Verdict::AwaitsOlder => {
+                    VersionCheck::AwaitsOlder => {
                         needs_older = true;
                         Instant::now() < turn_end()
                     }
                     verdict => return Some(verdict),
                 },
+                // A slow store must not hold the turn of the other producers again and again.
+                Err(ReadError::Loading) if self.0.key_versions.lock().has_warned => false,
                 Err(ReadError::Loading) => {
                     let woken = timeout_at(turn_end(), progress.changed()).await;
                     woken.is_ok() && Instant::now() < turn_end()
@@ -129,9 +136,24 @@ impl Handle {
             };
             if !goes_on {
                 self.warn_of_store();
-                return Some(Verdict::AwaitsOlder);
+                return Some(VersionCheck::AwaitsOlder);
             }
         }
+    }
+
+    /// Reads the batch that was just appended. By the next check, only the object store may have it.
+    pub(super) async fn note_versions(&self, epoch: Epoch) {
+        let Some(name) = self.0.settings.load().topic().key_version_header.clone() else {
+            return;
+        };
+        let replica = self.clone();
+        let step = move || {
+            let mut versions = replica.0.key_versions.lock();
+            let is_built = versions.is_built_for(epoch, &name);
+            // The next check repeats a read that fails.
+            is_built.then(|| versions.catch_up(&replica, epoch, &name).is_ok())
+        };
+        self.0.inflaters.run(step).await;
     }
 
     fn warn_of_store(&self) {

@@ -24,7 +24,10 @@ impl Stretch {
         }
         let batches = split(replica.0.reader.read(from, READ_BYTES)?)?;
         let mut aborted = Vec::new();
-        if let Some(last) = batches.iter().rfind(|of| of.header.is_transactional()) {
+        if let Some(last) = batches
+            .iter()
+            .rfind(|batch| batch.header.is_transactional())
+        {
             let found = replica
                 .0
                 .aborted

@@ -17,7 +17,7 @@ const KEYS_MAX: usize = 1_000_000;
 const UNDECIDED_MAX: usize = 100_000;
 
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum Verdict {
+pub(crate) enum VersionCheck {
     Passes,
     Fails(Vec<RecordFault>),
     /// The verdict depends on the outcome of an open transaction.
@@ -130,19 +130,23 @@ impl Table {
         offered: &Offered,
         writer: Option<Producer>,
         lacks_older: bool,
-    ) -> Verdict {
+    ) -> VersionCheck {
         let is_own = |id: i64| self.open.get(&id).map(|open| open.producer) == writer;
-        let others = || self.open.values().filter(|of| Some(of.producer) != writer);
+        let others = || {
+            self.open
+                .values()
+                .filter(|open| Some(open.producer) != writer)
+        };
         let is_committed_sure = !others().any(|open| open.has_overflowed);
         let new_keys: usize = self.open.values().map(|open| open.new_keys).sum();
         let mut keys = self.committed.len() + self.older.len() + new_keys;
         let mut earlier: HashMap<KeyHash, i64> = HashMap::new();
-        let (mut faults, mut verdict) = (Vec::new(), Verdict::Passes);
+        let (mut faults, mut verdict) = (Vec::new(), VersionCheck::Passes);
         for (index, &(key, version)) in (0..).zip(&offered.0) {
             let own = self.undecided_of(key).find(|(id, _)| is_own(*id));
-            let own = own.map(|(_, of)| of.version);
+            let own = own.map(|(_, entry)| entry.version);
             let own = earlier.get(&key).copied().or(own);
-            let highest = self.undecided_of(key).map(|(_, of)| of.version).max();
+            let highest = self.undecided_of(key).map(|(_, entry)| entry.version).max();
             let reason = match own.or_else(|| self.committed.get(&key).copied()) {
                 Some(held) if version < held && (own.is_some() || is_committed_sure) => format!(
                     "stale-version: the record has version {version}, and its key is at {held}"
@@ -152,9 +156,9 @@ impl Table {
                 ),
                 held => {
                     if held.is_none() && lacks_older {
-                        verdict = Verdict::AwaitsOlder;
-                    } else if Some(version) < held.max(highest) && verdict == Verdict::Passes {
-                        verdict = Verdict::AwaitsMarker;
+                        verdict = VersionCheck::AwaitsOlder;
+                    } else if Some(version) < held.max(highest) && verdict == VersionCheck::Passes {
+                        verdict = VersionCheck::AwaitsMarker;
                     }
                     keys += usize::from(held.or(highest).is_none());
                     earlier.insert(key, version);
@@ -167,7 +171,7 @@ impl Table {
         }
         match faults.is_empty() {
             true => verdict,
-            false => Verdict::Fails(faults),
+            false => VersionCheck::Fails(faults),
         }
     }
 
@@ -194,7 +198,9 @@ impl Table {
 
     /// A committed record at `offset` replaces the key's earlier versions, whatever their outcome.
     fn supersede(&mut self, key: KeyHash, offset: Offset) {
-        let earlier = self.undecided_of(key).filter(|(_, of)| of.offset < offset);
+        let earlier = self
+            .undecided_of(key)
+            .filter(|(_, entry)| entry.offset < offset);
         for id in Vec::from_iter(earlier.map(|(id, _)| id)) {
             self.undecided.remove(&(key, id));
         }

@@ -2,6 +2,7 @@
 //! big-endian; the last field takes the rest.
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
+use commitlog::Purged;
 use model::{Offset, TopicId, TopicPartition};
 use uuid::Uuid;
 
@@ -32,6 +33,8 @@ pub(super) enum Question {
     Near(i64),
     /// The offsets of the log, once the leader obeys this seal. Needs feature level 11.
     Sealed(Uuid),
+    /// Needs feature level 11.
+    Purged,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -39,6 +42,7 @@ pub(super) enum Answer {
     /// Another leads, or this one cannot answer now.
     Again,
     Appended,
+    Purged(Purged),
     /// The sequence does not go on.
     Broken,
     /// The batch can never be taken.
@@ -83,7 +87,8 @@ const PLACE: u8 = 6;
 const WRITTEN: u8 = 7;
 const DELETE: u8 = 8;
 const NEAR: u8 = 9;
-const SEALED: u8 = 20;
+const SEALED: u8 = 10;
+const PURGED: u8 = 11;
 
 const AGAIN: u8 = 0;
 const APPENDED: u8 = 1;
@@ -93,6 +98,7 @@ const BATCHES: u8 = 4;
 const RANGE: u8 = 5;
 const FOUND: u8 = 6;
 const STORE_FAILED: u8 = 7;
+const PURGES: u8 = 8;
 
 const WAITING: u8 = 1;
 const MOVED: u8 = 2;
@@ -118,6 +124,7 @@ impl Question {
             }
             Self::Ends => out.put_u8(ENDS),
             Self::Written => out.put_u8(WRITTEN),
+            Self::Purged => out.put_u8(PURGED),
             Self::Place(batch) => {
                 out.put_u8(PLACE);
                 out.put_slice(batch);
@@ -157,6 +164,7 @@ impl Question {
             },
             ENDS => Self::Ends,
             WRITTEN => Self::Written,
+            PURGED => Self::Purged,
             PLACE => Self::Place(input),
             TRIM => Self::Trim(Offset(input.try_get_i64()?)),
             DELETE => Self::Delete(Offset(input.try_get_i64()?)),
@@ -196,6 +204,11 @@ impl Answer {
                 out.put_i64(ends.start.0);
                 out.put_i64(ends.end.0);
             }
+            Self::Purged(purged) => {
+                out.put_u8(PURGES);
+                out.put_i64(purged.below.0);
+                out.put_u64(purged.digest);
+            }
             Self::Found(offset) => {
                 out.put_u8(FOUND);
                 out.put_i64(offset.0);
@@ -216,6 +229,10 @@ impl Answer {
             RANGE => Self::Ends(Ends {
                 start: Offset(input.try_get_i64()?),
                 end: Offset(input.try_get_i64()?),
+            }),
+            PURGES => Self::Purged(Purged {
+                below: Offset(input.try_get_i64()?),
+                digest: input.try_get_u64()?,
             }),
             FOUND => Self::Found(Offset(input.try_get_i64()?)),
             _ => return Err(Malformed),

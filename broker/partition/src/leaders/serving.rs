@@ -114,6 +114,10 @@ impl Server {
                 Some(std::ops::Range { start, end }) => Answer::Ends(Ends { start, end }),
                 None => Answer::Again,
             },
+            Question::Purged => match ends(&replica) {
+                Some(_) => Answer::Purged(replica.0.reader.purged()),
+                None => Answer::Again,
+            },
             Question::Delete(before) => delete(&replica, before).await,
             Question::Time(timestamp) => {
                 time(&replica, timestamp, Precision::Record, readers).await

@@ -32,6 +32,7 @@ fn what_brokers_ask_and_answer_survives_the_way() {
             is_feed: true,
         },
         Question::Ends,
+        Question::Purged,
         Question::Time(-1),
         Question::Near(7),
     ];
@@ -47,6 +48,10 @@ fn what_brokers_ask_and_answer_survives_the_way() {
         Answer::Again,
         Answer::Appended,
         Answer::Broken,
+        Answer::Purged(super::Purged {
+            below: Offset(3),
+            digest: 9,
+        }),
         Answer::Refused("too large".to_owned()),
         Answer::StoreFailed("an object is missing".to_owned()),
         Answer::Read(Vec::new()),

@@ -109,7 +109,10 @@ impl Damages {
     ) -> Option<Damage> {
         self.0
             .retain(|(partition, end), _| tier_of(*partition).is_some_and(|of| of.start < *end));
-        let with_loss = self.0.values().find(|of| of.lost_producers.is_some());
+        let with_loss = self
+            .0
+            .values()
+            .find(|damage| damage.lost_producers.is_some());
         with_loss.or_else(|| self.0.values().next()).cloned()
     }
 }

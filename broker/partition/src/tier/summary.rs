@@ -68,7 +68,7 @@ impl Summary {
                 let batches = batch::split(run).map_err(of_local)?;
                 range.start = batches
                     .last()
-                    .map_or(range.start, |of| of.header.next_offset());
+                    .map_or(range.start, |batch| batch.header.next_offset());
                 self.observe(&batches);
             }
         }

@@ -124,6 +124,13 @@ MillraceBackupOvertaken:
     firing: [20, 25]
   quiet:
     millrace_topic_records_removed_before_backup_total{$main,topic="orders"}: 0x20
+  deletion with a working store:
+    millrace_topic_records_removed_before_backup_total{$main,topic="orders",cause="delete_records"}: 0+6x20
+    millrace_object_store_failing{$main}: 0x20
+  deletion with a failing store:
+    millrace_topic_records_removed_before_backup_total{$main,topic="orders",cause="delete_records"}: _x20 6x5
+    millrace_object_store_failing{$main}: 1x25
+    firing: [20, 25]
   recovers:
     millrace_topic_records_removed_before_backup_total{$main,topic="orders"}: _x20 6x20
     firing: [20, 34]

@@ -1,6 +1,6 @@
 use super::*;
 
-const CLEANINGS: [Cleaning; 5] = [
+const ALL: [Cleaning; CLEANINGS] = [
     Cleaning::Retention,
     Cleaning::LocalRetention,
     Cleaning::Compaction,
@@ -10,8 +10,8 @@ const CLEANINGS: [Cleaning; 5] = [
 
 /// One word for each cleaning, with one letter for enough room, a tight disk and an exhausted one.
 /// `S` stops at the need, `D` is delayed, and `-` goes on.
-const TABLE: [(Need, &str); NEEDS] = [
-    (Need::Unreadable, "SSS SSS SSS SSS SSS"),
+const TABLE: [(Need, &str); 14] = [
+    (Need::NotYetVisible, "SSS SSS SSS SSS SSS"),
     (Need::OpenTransaction, "--- --- SSS --- ---"),
     (Need::DelayedRecord, "SSS SSS SSS SSS SSS"),
     (Need::DelayedBatch, "--- --- SSS --- ---"),
@@ -31,7 +31,7 @@ const TABLE: [(Need, &str); NEEDS] = [
 fn each_kind_of_cleaning_treats_each_need_as_the_table_says() {
     for (index, (need, row)) in TABLE.into_iter().enumerate() {
         assert_eq!(need as usize, index, "the table lacks a need");
-        let words = CLEANINGS.map(|cleaning| {
+        let words = ALL.map(|cleaning| {
             let letters = [Room::Enough, Room::Tight, Room::Exhausted].map(|room| {
                 let needs = Needs::new(room).with(need, Offset(7));
                 match (needs.limit(cleaning).0, needs.delays(cleaning)) {
@@ -51,14 +51,14 @@ fn each_kind_of_cleaning_treats_each_need_as_the_table_says() {
 fn cleaning_stops_at_the_lowest_need_that_it_obeys() {
     let needs = |room| {
         Needs::new(room)
-            .with(Need::Unreadable, Offset(40))
+            .with(Need::NotYetVisible, Offset(40))
             .with(Need::FailedRecord, Offset(30))
             .with(Need::Backup, Offset(20))
             .with(Need::Backup, Offset(25))
             .with(Need::Backup, None)
             .with(Need::OpenTransaction, Offset(10))
     };
-    let limits = |room| CLEANINGS.map(|cleaning| needs(room).limit(cleaning).0);
+    let limits = |room| ALL.map(|cleaning| needs(room).limit(cleaning).0);
     assert_eq!(limits(Room::Enough), [20, 40, 10, 40, 40]);
     assert_eq!(limits(Room::Tight), [30, 40, 10, 40, 40]);
     assert_eq!(limits(Room::Exhausted), [40, 40, 10, 40, 40]);

@@ -6,13 +6,13 @@ fn producer(id: i64) -> Producer {
     Producer { id, epoch: 0 }
 }
 
-fn judge(table: &Table, key: KeyHash, version: i64) -> Verdict {
+fn judge(table: &Table, key: KeyHash, version: i64) -> VersionCheck {
     table.judge(&Offered(vec![(key, version)]), None, false)
 }
 
 fn is_at(table: &Table, key: KeyHash, version: i64) -> bool {
-    matches!(judge(table, key, version - 1), Verdict::Fails(_))
-        && judge(table, key, version) == Verdict::Passes
+    matches!(judge(table, key, version - 1), VersionCheck::Fails(_))
+        && judge(table, key, version) == VersionCheck::Passes
 }
 
 #[test]
@@ -42,7 +42,7 @@ fn the_next_epoch_of_a_producer_waits_for_the_marker_of_the_last() {
     table.note_undecided((producer(1), Offset(0)), KEY, 9);
     let next = Some(Producer { id: 1, epoch: 1 });
     let verdict = table.judge(&Offered(vec![(KEY, 8)]), next, false);
-    assert_eq!(verdict, Verdict::AwaitsMarker);
+    assert_eq!(verdict, VersionCheck::AwaitsMarker);
 }
 
 #[test]
@@ -54,7 +54,7 @@ fn an_older_record_replaces_only_an_older_one() {
         table.note_older(other, version);
     }
     let verdict = table.judge(&Offered(vec![(other, 9)]), None, true);
-    assert_eq!(verdict, Verdict::AwaitsOlder);
+    assert_eq!(verdict, VersionCheck::AwaitsOlder);
     table.end_older();
     assert!(is_at(&table, KEY, 5) && is_at(&table, other, 9));
 }
@@ -68,7 +68,7 @@ fn a_huge_transaction_is_bounded_and_its_abort_asks_for_a_new_table() {
             table.note_undecided((producer(1), Offset(0)), [key, 0], 9);
         }
         assert_eq!(table.undecided.len(), UNDECIDED_MAX);
-        assert_eq!(judge(&table, [last, 0], 8), Verdict::AwaitsMarker);
+        assert_eq!(judge(&table, [last, 0], 8), VersionCheck::AwaitsMarker);
         assert_eq!(table.decide(1, is_commit), is_commit);
         assert!(!is_commit || (is_at(&table, KEY, 9) && is_at(&table, [last, 0], 9)));
     }

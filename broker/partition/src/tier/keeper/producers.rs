@@ -18,20 +18,18 @@ pub(super) async fn send(
     below: Offset,
 ) -> Result<(), Error> {
     let partition = replica.partition();
-    let (older, outcome) = match load(remote, partition, &manifest, below).await {
-        Ok(older) => (Some(Box::new(older)), Ok(())),
-        Err(error) if error.is_damage() => {
-            tracing::error!(%partition, %error, "the replica needs this object to recognise retries, and as a leader refuses older producers; put the object back, or set remote.log.copy.disable=true for a moment to do without it");
-            (None, Err(error))
+    let loaded = load(remote, partition, &manifest, below).await;
+    let older = loaded.inspect_err(|error| {
+        if error.is_damage() {
+            tracing::error!(%partition, %error, "the replica needs this object to recognise retries, and as a leader refuses older producers; put the object back, restart those producers, or trim the tiered records");
         }
-        Err(error) => return Err(error),
-    };
+    })?;
     replica.0.mailbox.send(Job::Inherit {
         partition,
-        older,
+        older: Box::new(older),
         below,
     });
-    outcome
+    Ok(())
 }
 
 async fn load(
