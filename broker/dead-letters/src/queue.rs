@@ -62,14 +62,18 @@ impl Supervisor for Running<'_> {
         self.moves_to.as_ref()
     }
 
-    fn chooses(&self, letter: &Message) -> bool {
+    fn admits(&self, letter: &Message) -> bool {
         let detail = Detail {
             headers: !self.filter.headers.is_empty(),
             body: false,
         };
-        if !self.filter.selects(&view::of_message(0, letter, detail))
-            || !self.chosen.lock().takes(letter)
-        {
+        let ids = &self.filter.ids;
+        self.filter.selects(&view::of_message(0, letter, detail))
+            && (ids.is_empty() || ids.contains(&view::id(letter)))
+    }
+
+    fn chooses(&self, letter: &Message) -> bool {
+        if !self.chosen.lock().takes(letter) {
             return false;
         }
         let fault = self

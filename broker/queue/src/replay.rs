@@ -96,6 +96,9 @@ pub trait Supervisor: Send + Sync {
     fn drops(&self) -> bool;
     /// The chosen messages go to this queue as they are, whether they are dead letters or not.
     fn moves_to(&self) -> Option<&Arc<Queue>>;
+    /// Whether the job's filter admits the letter, also if the job has chosen it before.
+    fn admits(&self, letter: &Message) -> bool;
+    /// Asked once for each new letter that is admitted.
     fn chooses(&self, letter: &Message) -> bool;
     /// The replay takes no more letters than this allows.
     fn reservation(&self) -> &Mutex<Reservation>;
@@ -297,7 +300,10 @@ impl Replaying {
             return self.examine(letter, selection, None);
         };
         let mut reservation = job.reservation().lock();
-        let is_reserved = reservation.reclaim(position);
+        // A queue that has lost its transient messages, or that was declared again, reuses positions.
+        let is_admitted =
+            || (job.moves_to().is_some() || origin(letter).is_some()) && job.admits(letter);
+        let is_reserved = reservation.reclaim(position, is_admitted);
         if is_reserved || reservation.room() == 0 {
             self.report.examined += u64::from(is_reserved);
             return (
@@ -322,8 +328,8 @@ impl Replaying {
         self.report.examined += 1;
         let is_move = supervisor.and_then(Supervisor::moves_to).is_some();
         let origin = origin(letter).filter(|origin| !is_move && selection.asks_for(letter, origin));
-        let is_chosen =
-            (is_move || origin.is_some()) && supervisor.is_none_or(|it| it.chooses(letter));
+        let is_chosen = (is_move || origin.is_some())
+            && supervisor.is_none_or(|it| it.admits(letter) && it.chooses(letter));
         if is_chosen && self.report.shown.len() < SHOWN_MAX {
             self.report.shown.extend(origin.clone());
         }

@@ -73,11 +73,16 @@ impl Reservation {
     }
 
     /// Returns whether the letter has its part of the limit already. It then belongs to the present step.
-    pub(super) fn reclaim(&mut self, position: u64) -> bool {
+    pub(super) fn reclaim(&mut self, position: u64, is_admitted: impl FnOnce() -> bool) -> bool {
         self.has_passed_owed |= self.owed.last().is_some_and(|last| position > *last);
+        let is_known = self.last_taken.contains(&position) || self.owed.contains(&position);
+        if !is_known || !is_admitted() {
+            return false;
+        }
         let is_back = self.last_taken.remove(&position);
         self.done -= u64::from(is_back);
-        (is_back || self.owed.remove(&position)) && self.open.insert(position)
+        self.owed.remove(&position);
+        self.open.insert(position)
     }
 
     pub(super) fn choose(&mut self, position: u64) {
@@ -112,7 +117,11 @@ mod tests {
     fn a_resumed_job_takes_the_rest_of_its_step_and_counts_all_of_it() {
         let mut resumed = Reservation::new(10, 5, &[5, 6, 7, 8]);
         assert_eq!((resumed.room(), resumed.wanted()), (1, 5));
-        assert!(resumed.reclaim(7) && resumed.reclaim(8) && !resumed.reclaim(9));
+        assert!(
+            resumed.reclaim(7, || true)
+                && resumed.reclaim(8, || true)
+                && !resumed.reclaim(9, || true)
+        );
         resumed.choose(9);
         assert_eq!(
             (resumed.wanted(), resumed.positions()),
@@ -126,7 +135,7 @@ mod tests {
     #[test]
     fn owed_letters_do_not_count_before_the_replay_has_passed_them() {
         let mut resumed = Reservation::new(10, 0, &[5, 6]);
-        assert!(resumed.reclaim(5));
+        assert!(resumed.reclaim(5, || true));
         resumed.end_step(&[], [5].into_iter());
         resumed.end_run(false);
         assert_eq!((resumed.done(), resumed.positions()), (0, vec![6]));
@@ -137,7 +146,7 @@ mod tests {
         let mut reservation = Reservation::new(2, 0, &[]);
         reservation.choose(0);
         reservation.end_step(&[0], [].into_iter());
-        assert!(reservation.reclaim(0));
+        assert!(reservation.reclaim(0, || true));
         reservation.end_step(&[0], [].into_iter());
         assert_eq!((reservation.done(), reservation.room()), (1, 1));
     }

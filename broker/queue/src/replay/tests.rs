@@ -156,3 +156,72 @@ async fn a_letter_stays_whose_queue_was_deleted_while_it_was_under_way() {
         assert_eq!(replaying.kept.len(), 1);
     }
 }
+
+/// A drop that owes the positions 0 to 3, and whose filter admits the letters of the queue `a`.
+struct ResumedDrop(Mutex<Reservation>);
+
+impl Supervisor for ResumedDrop {
+    fn drops(&self) -> bool {
+        true
+    }
+
+    fn moves_to(&self) -> Option<&Arc<Queue>> {
+        None
+    }
+
+    fn admits(&self, letter: &Message) -> bool {
+        origin(letter).is_none_or(|origin| &*origin.queue == "a")
+    }
+
+    fn chooses(&self, _: &Message) -> bool {
+        true
+    }
+
+    fn reservation(&self) -> &Mutex<Reservation> {
+        &self.0
+    }
+
+    fn store(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async {})
+    }
+
+    fn goes_on(&self, _: &Report) -> bool {
+        true
+    }
+
+    fn is_cancelled(&self) -> bool {
+        false
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_resumed_drop_leaves_other_messages_at_its_stored_positions() {
+    let broker = Broker::new();
+    let dead = broker.declare("dead", true, &[]).await;
+    let to_dead = [
+        ("x-dead-letter-exchange", Value::String(String::new())),
+        (
+            "x-dead-letter-routing-key",
+            Value::String("dead".to_owned()),
+        ),
+    ];
+    let mut client = broker.client();
+    client.put(&dead, message("no dead letter")).await;
+    for (count, name) in (2..).zip(["a", "b"]) {
+        let (queue, mut client) = (broker.declare(name, true, &to_dead).await, broker.client());
+        client.put(&queue, message(name)).await;
+        client.consume(&queue, 0).await;
+        client.bodies(1).await;
+        client.settle_all(Outcome::Reject);
+        while ready(&broker, &dead).await < count {}
+    }
+    let job = ResumedDrop(Mutex::new(Reservation::new(4, 0, &[0, 1, 2, 3])));
+    let selection = Selection {
+        limit: u64::MAX,
+        ..Selection::default()
+    };
+    let dropping = broker.queues.replay_under(&dead, &selection, Some(&job));
+    assert_eq!(dropping.await.unwrap().replayed, 1);
+    client.consume(&dead, 0).await;
+    assert_eq!(client.bodies(2).await, ["no dead letter", "b"]);
+}
