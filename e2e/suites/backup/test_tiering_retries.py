@@ -53,7 +53,7 @@ class Retries(Tiering):
 
     def test_a_retry_also_waits_for_an_unmounted_store_that_takes_no_copies(self):
         self.store.path.mkdir(exist_ok=True)
-        self.topic.configure({"remote.log.copy.disable": "true"})
+        self.topic.configure({"remote.log.copy.disable": "true", "local.retention.ms": -2})
         log = self.topic.leader().log
         refusals = log.read_text().count("to recognise retries")
         until("two more requests to the store", lambda: log.read_text().count("to recognise retries") > refusals + 1)
