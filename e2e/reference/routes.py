@@ -65,7 +65,8 @@ def route(method: str, path: str, file: str, signature: str) -> Route:
     def inside(wrapper: str) -> str:
         return next(enclosed(signature, rf"\b{wrapper}<", "<>"), "").replace("admin::", "")
 
-    query = find(rf"struct {inside('Params')} \{{(.*?)\n}}", f"^{file}|^{TYPES}")[0] if inside("Params") else ""
+    params = inside("(?:Only)?Params")
+    query = find(rf"struct {params} \{{(.*?)\n}}", f"^{file}|^{TYPES}")[0] if params else ""
     names = re.findall(r"^\s*(?:pub )?(\w+):", query, re.MULTILINE)
     return Route(method, path, role(method, path), names, inside("Body"), inside("Json"))
 

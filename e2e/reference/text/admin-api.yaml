@@ -114,7 +114,7 @@ descriptions:
   PUT /v1/topics/{name}: >-
     Creates a topic, or adds partitions and changes the given configs. With `?take_over`, the body replaces the settings
     of a topic that a stream queue created within the last day.
-  DELETE /v1/topics/{name}: Deletes a topic with its records. It refuses internal topics and those of ledgers.
+  DELETE /v1/topics/{name}: Deletes a topic with its records. It refuses internal topics and those of ledgers. From release 0.4.0 on it obeys `?if_empty` and `?if_unused`.
   POST /v1/topics/{name}/delete: >-
     Deletes a topic on conditions. `?if_empty` requires that it has no records. `?if_unused` requires that no queue and no
     group with members reads it. From feature level 11, either a concurrent write or the deletion is refused.

@@ -13,7 +13,7 @@ import pika
 import pytest
 from confluent_kafka import Producer
 from harness import DEADLINE_S, until
-from kafka_clients import settings
+from kafka_clients import send, settings
 
 KINDS = ["classic", "quorum", "stream"]
 TRIES = 20
@@ -202,3 +202,28 @@ def test_deletions_that_a_crash_interrupts_take_no_message_and_block_no_writes(p
             until(f"{one} to be deleted or to take a message", lambda one=one: is_settled(*one))
     producer.purge()
     assert [name for kind, name in objects if name in acknowledged and not exists(kind, name)] == []
+
+
+def test_a_misspelt_or_misplaced_condition_deletes_nothing(private_cluster):
+    cluster = private_cluster(1)
+    cluster.run("topic", "put", "full", "--partitions", 1)
+    assert send(cluster, "full", range(1)) == []
+    channel = cluster.channel()
+    channel.queue_declare("full", durable=True)
+    channel.basic_publish("", "full", b"kept")
+    channel.exchange_declare("bound")
+    channel.queue_bind("full", "bound")
+    topic, queue, exchange = "v1/topics/full", "v1/vhosts/%2F/queues/full", "v1/vhosts/%2F/exchanges/bound"
+    for method, path, body, code in [
+        ("DELETE", f"{topic}?if_empty=true", None, 409),
+        ("DELETE", f"{topic}?if-empty=true", None, 400),
+        ("POST", f"{topic}/delete?ifEmpty=true", None, 400),
+        ("POST", f"{topic}/delete", {"if_empty": True}, 400),
+        ("DELETE", f"{queue}?if-empty=true", None, 400),
+        ("DELETE", queue, {"if_empty": True}, 400),
+        ("DELETE", f"{exchange}?if-unused=true", None, 400),
+    ]:
+        with pytest.raises(urllib.error.HTTPError) as refusal:
+            cluster.http(method, path, body)
+        assert refusal.value.code == code, (method, path)
+    assert channel.basic_get("full")[2] == b"kept"

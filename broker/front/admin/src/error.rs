@@ -114,6 +114,27 @@ impl<S: Send + Sync, T: DeserializeOwned> FromRequest<S> for Body<T> {
     }
 }
 
+/// The query string of a deletion, whose `T` denies unknown fields. A condition in the body would be ignored, so it is refused.
+pub(super) struct OnlyParams<T>(pub(super) T);
+
+impl<S: Send + Sync, T: DeserializeOwned + Send> FromRequest<S> for OnlyParams<T> {
+    type Rejection = Failure;
+
+    async fn from_request(request: Request, state: &S) -> Result<Self, Failure> {
+        const EMPTY_BYTES_MAX: usize = 64;
+        let (mut parts, body) = request.into_parts();
+        let Params(params) = Params::from_request_parts(&mut parts, state).await?;
+        let body = axum::body::to_bytes(body, EMPTY_BYTES_MAX).await;
+        match body.as_deref().map(<[u8]>::trim_ascii) {
+            Ok(b"" | b"{}" | b"null") => Ok(Self(params)),
+            _ => Err(Failure::new(
+                ErrorCode::Invalid,
+                "a deletion takes no body; give its conditions in the query, as in ?if_unused=true",
+            )),
+        }
+    }
+}
+
 /// A query string, likewise.
 pub(super) struct Params<T>(pub(super) T);
 

@@ -10,7 +10,7 @@ use machine::metadata::image::{self, Image, Vhost};
 use machine::value::Table;
 use serde::Deserialize;
 
-use super::error::{Body, Failure, Params};
+use super::error::{Body, Failure, OnlyParams};
 use super::queue::{declared, find_vhost};
 use super::{Api, arguments};
 
@@ -91,6 +91,7 @@ pub(super) fn declaration(
 }
 
 #[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
 pub(super) struct DeleteIf {
     #[serde(default)]
     if_unused: bool,
@@ -99,7 +100,7 @@ pub(super) struct DeleteIf {
 pub(super) async fn delete(
     State(api): State<Api>,
     Path((vhost, name)): Path<(String, String)>,
-    Params(DeleteIf { if_unused }): Params<DeleteIf>,
+    OnlyParams(DeleteIf { if_unused }): OnlyParams<DeleteIf>,
 ) -> Result<StatusCode, Failure> {
     get(&api, &vhost, &name)?;
     if name.is_empty() || name.starts_with(RESERVED) {

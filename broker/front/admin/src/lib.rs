@@ -262,7 +262,9 @@ fn routes() -> Router<Api> {
         )
         .route(
             "/v1/topics/{name}",
-            get(topic::show).put(topic::put).delete(topic::delete),
+            get(topic::show)
+                .put(topic::put)
+                .delete(topic::conditional::delete),
         )
         .route("/v1/vhosts", get(exchange::vhosts))
         .route(

@@ -23,7 +23,7 @@ use machine::value::{Table, Value};
 use model::BrokerId;
 use serde::Deserialize;
 
-use super::error::{Body, Failure, Params};
+use super::error::{Body, Failure, OnlyParams};
 use super::{Api, arguments};
 
 const QUEUE_TYPE: &str = "x-queue-type";
@@ -187,6 +187,7 @@ pub(super) fn start(from: RewindFrom) -> Start {
 }
 
 #[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
 pub(super) struct DeleteIf {
     #[serde(default)]
     if_unused: bool,
@@ -197,10 +198,10 @@ pub(super) struct DeleteIf {
 pub(super) async fn delete(
     State(api): State<Api>,
     Path((vhost, name)): Path<(String, String)>,
-    Params(DeleteIf {
+    OnlyParams(DeleteIf {
         if_unused,
         if_empty,
-    }): Params<DeleteIf>,
+    }): OnlyParams<DeleteIf>,
 ) -> Result<StatusCode, Failure> {
     let (_, queue) = find(&api, &vhost, &name)?;
     let silent = || {

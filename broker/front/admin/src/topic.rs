@@ -8,7 +8,6 @@ use api::admin::{Outcome, Partition, Put, QueueName, Topic, TopicSpec};
 use api::config::{Scope, catalogue};
 use axum::Json;
 use axum::extract::{Path, State};
-use axum::http::StatusCode;
 use broker_config::effective::{broker_value, with_layers};
 use machine::metadata::command::{Assignment, Command};
 use machine::metadata::image::{self, ConfigResource, Image, QueueKind};
@@ -36,16 +35,6 @@ pub(super) async fn show(
     Path(name): Path<String>,
 ) -> Result<Json<Topic>, Failure> {
     Ok(Json(get(&api, &name).await?))
-}
-
-pub(super) async fn delete(
-    State(api): State<Api>,
-    Path(name): Path<String>,
-) -> Result<StatusCode, Failure> {
-    let image = api.image();
-    let topic = deletable(&image, &name)?;
-    api.submit(Command::DeleteTopic { id: topic.id }).await?;
-    Ok(StatusCode::NO_CONTENT)
 }
 
 fn deletable<'a>(image: &'a Image, name: &str) -> Result<&'a image::Topic, Failure> {

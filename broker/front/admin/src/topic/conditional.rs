@@ -16,11 +16,12 @@ use serde::Deserialize;
 use tokio::time::timeout;
 
 use crate::Api;
-use crate::error::{Failure, Params};
+use crate::error::{Failure, OnlyParams};
 
 const OFFSETS_TOPIC: &str = "__consumer_offsets";
 
 #[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
 pub(crate) struct Conditions {
     #[serde(default)]
     if_unused: bool,
@@ -31,7 +32,7 @@ pub(crate) struct Conditions {
 pub(crate) async fn delete(
     State(api): State<Api>,
     Path(name): Path<String>,
-    Params(conditions): Params<Conditions>,
+    OnlyParams(conditions): OnlyParams<Conditions>,
 ) -> Result<StatusCode, Failure> {
     let image = api.image();
     let topic = super::deletable(&image, &name)?;
@@ -42,7 +43,7 @@ pub(crate) async fn delete(
     if conditions.if_empty {
         check_empty(&api, topic).await?;
     }
-    if image.level < seal::LEVEL {
+    if image.level < seal::LEVEL || !(conditions.if_unused || conditions.if_empty) {
         api.submit(Command::DeleteTopic { id: topic.id }).await?;
         return Ok(StatusCode::NO_CONTENT);
     }

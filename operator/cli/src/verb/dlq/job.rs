@@ -153,7 +153,7 @@ impl Options {
                 Ok(())
             }
             (LetterJobState::Done, _) if job.done == 0 => {
-                note(if moves_all {
+                note(if moves_all && self.limit != Some(0) {
                     "the queue has no ready message"
                 } else {
                     "no open letter was selected"

@@ -13,7 +13,17 @@ pub(super) fn of_delete(queue: &Queue, if_unused: bool, if_empty: bool) -> Resul
         "queue '{name}' has consumers, so --if-unused keeps it"
     );
     ensure!(
-        !if_empty || queue.ready.is_none_or(|ready| ready == 0),
+        !if_empty
+            || [
+                queue.ready,
+                queue.unacked,
+                queue.delayed,
+                queue.parked,
+                queue.held
+            ]
+            .into_iter()
+            .flatten()
+            .all(|count| count == 0),
         "queue '{name}' has messages, so --if-empty keeps it"
     );
     let consumers = counted(queue.consumers.map(u64::from), "consumer");
