@@ -40,6 +40,7 @@ def flowing(ports: Ports) -> Iterator[Callable[[], None]]:
     copier = open_transaction(bootstrap, TOPIC)
     limit_producer(bootstrap, "throttled")
     declare_failures(ports.admin, "invoices", TOPIC)
+    declare_failures(ports.admin, "accounts", TOPIC, share=True)
     declare_link(ports.admin, bootstrap)
     member = confluent_kafka.ShareConsumer({"bootstrap.servers": bootstrap, "group.id": "sharers"})
     member.subscribe([TOPIC])

@@ -189,6 +189,7 @@ descriptions:
   MillraceDeadLetterTopicGrows: A dead-letter topic received records in the last 10 minutes.
   MillraceBackupCollided: A copy of the cluster writes to the same timeline.
   MillraceBackupGap: A time without points has ended within the last hour.
+  MillraceBackupOvertaken: In the last 15 minutes, a nearly full disk removed records that the backup lacks, or DeleteRecords did so while the store was failing.
   MillraceBackupStale: The newest point of the backup is older than 5 minutes and three intervals.
   MillraceLinkLagging: A link that is not paused is more than 5 minutes behind its source.
   MillraceLinkStopped: A link has stopped copying a topic or a virtual host.
@@ -204,6 +205,7 @@ descriptions:
   MillraceRetentionWaiting: A topic's retention waits for the dead letters of a group.
   MillraceShareDeadLettersHeld: A share group has dead letters that the broker cannot write.
   MillraceGroupOvertaken: A group's committed offset is below the log start offset, or the group lost records in the last 15 minutes.
+  MillraceQueueOvertaken: A topic-fed queue skipped records in the last 15 minutes.
   MillraceLagRecordsAboveSLO: A group's lag over its declared topics exceeds `spec.slo.maxLagRecords` of its `ConsumerGroup`.
   MillraceLagTimeAboveSLO: A group's lag on a declared topic exceeds `spec.slo.maxLagTime` of its `ConsumerGroup`.
   MillraceMessagesUnroutable: AMQP messages were routed to no queue in the last 10 minutes.
