@@ -214,14 +214,17 @@ fn a_log_that_is_emptied_half_way_opens_as_a_prefix() {
     for blocked in [0, 10, 20] {
         let dir = tempfile::tempdir().unwrap();
         let mut log = compacted(dir.path(), Config::default(), 0);
-        // A file cannot be renamed onto a directory.
-        let obstacle = dir
-            .path()
-            .join(files::segment(Offset(blocked), "log.deleted"));
-        fs::create_dir(&obstacle).unwrap();
+        // A directory cannot be renamed onto a symbolic link.
+        let [segment, link, kept] = ["log", "log.deleted", "kept"]
+            .map(|extension| dir.path().join(files::segment(Offset(blocked), extension)));
+        fs::rename(&segment, &kept).unwrap();
+        fs::create_dir(&segment).unwrap();
+        std::os::unix::fs::symlink("missing", &link).unwrap();
         assert!(log.reset_to(Offset(0)).is_err());
         drop(log);
-        fs::remove_dir(obstacle).unwrap();
+        fs::remove_file(link).unwrap();
+        fs::remove_dir(&segment).unwrap();
+        fs::rename(kept, segment).unwrap();
         let log = reopened(dir.path());
         assert_eq!(log.start_offset(), Offset(0));
         assert_eq!(
