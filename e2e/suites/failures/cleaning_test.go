@@ -124,6 +124,8 @@ func TestTheNextLeaderWritesTheRemainingDeadLettersOfAStoppedKey(t *testing.T) {
 
 // parkReplaced parks the records 2 to 6. Each has a later record of its key, as has record 0, which the group has finished.
 func (s *scene) parkReplaced() (done func() any, fix func()) {
+	// Compaction stops at the start of a segment, so each batch begins one. The leader learns of this while the worker joins.
+	s.configure("segment.ms", "1")
 	h, isFixed := new(history), make(chan struct{})
 	s.work(1, h.recorded(func(record *kgo.Record) error {
 		select {
@@ -137,8 +139,6 @@ func (s *scene) parkReplaced() (done func() any, fix func()) {
 	}))
 	s.produce(0, 2, func(int) string { return "finished" })
 	s.await("records done", func() any { return h.numbers(succeeded) }, []int{0, 1})
-	// Compaction stops at the start of a segment. Each of these batches begins one.
-	s.configure("segment.ms", "1")
 	s.produce(2, 12, func(n int) string { return ownKey(n % 5) })
 	s.awaitCounts(counts{Held: 10, ParkedKeys: 5})
 	s.produce(12, 13, ownKey)
