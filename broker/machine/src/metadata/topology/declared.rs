@@ -39,7 +39,10 @@ impl Queue {
         let mut arguments = Table::clone(&self.arguments);
         arguments.retain(|name, _| !is_replaced(name));
         match arguments.remove(RECORD) {
-            Some(Value::Table(declared)) => arguments.extend(declared),
+            // A client may have declared the record itself, with arguments for which it has no right.
+            Some(Value::Table(declared)) => {
+                arguments.extend(declared.into_iter().filter(|(name, _)| is_replaced(name)))
+            }
             _ => drop(arguments.insert(QUEUE_TYPE.to_owned(), text("classic"))),
         }
         Cow::Owned(arguments)
@@ -112,6 +115,14 @@ mod tests {
             assert_eq!(*queue.declared_arguments(), declared);
             assert_eq!(*queue.own_arguments(), converted(&declared));
         }
+    }
+
+    #[test]
+    fn a_record_adds_no_argument_that_a_conversion_keeps() {
+        let mut queue = switched(&table(&[]), LEVEL);
+        let record = Value::Table(table(&[("x-dead-letter-exchange", "foreign")]));
+        std::sync::Arc::make_mut(&mut queue.arguments).insert(RECORD.to_owned(), record);
+        assert_eq!(*queue.declared_arguments(), table(&[]));
     }
 
     #[test]
