@@ -213,6 +213,11 @@ impl Ledger {
         // Compaction may have removed one of two equal records.
         let mut all = log.clone();
         all.extend(self.history(at, start));
+        // It may also have removed a record before any consumer read it. I1 has checked that it was allowed to.
+        let acknowledged = self
+            .acknowledged
+            .range((at, start)..=(at, Offset(i64::MAX)));
+        all.extend(acknowledged.map(|((_, offset), value)| (*offset, *value)));
         for (offset, value) in &all {
             let producer = usize::try_from(value >> 40).unwrap();
             if !idempotent(producer) || is_release(*value) {
