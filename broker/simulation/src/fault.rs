@@ -121,6 +121,9 @@ impl World {
         // What is under way could leave this one alone in sync.
         let proposed = |a: &Asked| matches!(a, Asked::Proposal(..) | Asked::Resignation(..));
         let settled = !self.nodes.iter().any(|n| n.asked.values().any(proposed));
+        // Below level 10 the registration of a killed broker could too, because that broker is then not eligible.
+        let is_known = self.plan.compares_logs || self.nodes.iter().all(|n| n.epoch().is_some());
+        let settled = settled && is_known;
         let connected = self.cut.is_empty() && self.cut_from_quorum.is_empty();
         let shrunk_us = u64::try_from(self.quorum.shrunk_ms).unwrap() * 1000;
         let last = self.fault_us.max(shrunk_us).max(self.quiet_until_us);
