@@ -84,6 +84,9 @@ impl Log {
             log.unlist_segments()?;
         }
         log.know_active()?;
+        if recovered.was_emptying {
+            log.reset_to(log.start_offset())?;
+        }
         Ok((log, recovered))
     }
 

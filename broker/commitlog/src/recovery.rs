@@ -39,6 +39,8 @@ pub struct Recovered {
     pub(crate) changed_directory: bool,
     pub(crate) changed_epochs: bool,
     pub(crate) compacted_to: Offset,
+    /// A crash has interrupted the emptying of the log.
+    pub(crate) was_emptying: bool,
     pub(crate) purged: Option<crate::Purged>,
 }
 
@@ -72,6 +74,7 @@ pub(crate) fn open(
         offset.unwrap_or(Offset(0))
     });
     recovered.compacted_to = compacted;
+    recovered.was_emptying = contents.has(files::EMPTYING);
     recovered.purged = contents.purged(&dir);
     if recovered.purged.is_none() && contents.has(files::PURGED) {
         recovered.damaged_files.push(files::PURGED);

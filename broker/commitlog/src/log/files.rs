@@ -9,6 +9,8 @@ pub(crate) const INDEX_POINT: &str = "index-point";
 pub(crate) const LOG_START: &str = "log-start";
 /// Below it each key of a compacted log is there once.
 pub(crate) const COMPACTED_TO: &str = "compacted-to";
+/// Exists while a compacted log is being emptied.
+pub(crate) const EMPTYING: &str = "emptying";
 /// See [`crate::Purged`].
 pub(crate) const PURGED: &str = "purged";
 /// Base offsets of segments that must exist.

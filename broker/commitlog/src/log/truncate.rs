@@ -1,6 +1,7 @@
 //! Cutting the end off: what a follower does when its log parted from the leader's.
 
 use std::{
+    fs,
     ops::ControlFlow,
     sync::{Arc, PoisonError, atomic::Ordering},
 };
@@ -116,6 +117,13 @@ impl Log {
 
     fn empty(&mut self, offset: Offset) -> Result<(), Error> {
         self.active.make()?;
+        let marker = self.shared().dir.join(files::EMPTYING);
+        // A prefix of a compacted log lacks the records that its removed end has replaced. So the next opening must finish.
+        if self.compacted_to().max(self.reader.purged().below) > self.start_offset() {
+            self.unfinished_truncation = Some(Truncation::Reset(offset));
+            fs::write(&marker, []).map_err(Error::io("create", &marker))?;
+            self.sync_own_directory()?;
+        }
         self.lower_compacted_to(Offset(0))?;
         self.lower_recovery_point(Offset(0))?;
         self.unfinished_truncation = Some(Truncation::Reset(offset));
@@ -123,15 +131,22 @@ impl Log {
         *self.lock_epochs() = crate::Epochs::default();
         // A crash must leave a prefix of the log. A suffix would pass for a log whose older records were deleted.
         self.retire_from(1)?;
-        let shared = self.shared();
-        shared
-            .disk
-            .sync_directory(&shared.dir)
-            .map_err(Error::io("sync", &*shared.dir))?;
+        self.sync_own_directory()?;
         self.retire_from(0)?;
         self.shared().end.store(offset.0, Ordering::Release);
         self.store_start(offset)?;
+        if marker.try_exists().map_err(Error::io("find", &marker))? {
+            self.sync_own_directory()?;
+            // The sync of the new segment makes this durable before the first append.
+            fs::remove_file(&marker).map_err(Error::io("remove", &marker))?;
+        }
         self.begin_segment(offset)
+    }
+
+    fn sync_own_directory(&self) -> Result<(), Error> {
+        let shared = self.shared();
+        let synced = shared.disk.sync_directory(&shared.dir);
+        synced.map_err(Error::io("sync", &*shared.dir))
     }
 
     /// Takes all segments but the first `kept` out of the log.
@@ -190,7 +205,7 @@ impl Log {
         if synced.indexed > offset {
             let path = shared.dir.join(files::INDEX_POINT);
             checkpoint::write_offset(&path, offset)
-                .and_then(|()| durable::sync_all(&std::fs::File::open(&path)?))
+                .and_then(|()| durable::sync_all(&fs::File::open(&path)?))
                 .map_err(Error::io("write index point of", path))?;
             synced.indexed = offset;
         }

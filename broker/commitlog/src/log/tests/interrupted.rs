@@ -192,6 +192,17 @@ fn a_log_opens_after_a_crash_in_a_truncation_and_has_the_records_that_stay() {
 }
 
 #[test]
+fn a_compacted_log_is_whole_or_empty_after_a_crash_while_it_is_emptied() {
+    at_each_sync(|_, crashed, (start, _, left)| {
+        let log = reopened(crashed);
+        if left.is_empty() && records(&log) != written(&(*start..23)) {
+            let start = log.start_offset().0;
+            assert_continues(log, &(start..start));
+        }
+    });
+}
+
+#[test]
 fn mend_removes_the_segments_that_a_truncation_could_not_rename() {
     let dir = tempfile::tempdir().unwrap();
     let mut log = compacted(dir.path(), Config::default(), 0);
