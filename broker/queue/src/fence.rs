@@ -88,7 +88,7 @@ pub(crate) fn refuse(queue: QueueId, session: SessionKey, op: &Op, outbox: &mut 
                 Some((queue, Refusal::Unavailable)),
             );
         }
-        Op::Consume(_, call) => outbox.call(session, *call, Reply::NotFound),
+        Op::Consume(_, call) => outbox.call(session, *call, Reply::Closed),
         _ => {}
     }
 }

@@ -291,6 +291,8 @@ pub enum Reply {
     Unavailable,
     /// The host has the queue, but cannot read its log.
     Crashed,
+    /// The queue takes no consumer until its deletion is carried out or abandoned. Needs level 11.
+    Closed,
 }
 
 /// What a queue holds now.

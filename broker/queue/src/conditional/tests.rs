@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used)]
 
 use super::*;
+use crate::ConsumeError;
 use crate::testing::{Broker, message};
 
 const IF_EMPTY: Conditions = Conditions {
@@ -62,6 +63,46 @@ async fn the_host_completes_the_deletion_of_a_closed_queue() {
         let deleted = images.wait_for(|image| crate::moving::current(image, &queue).is_none());
         drop(deleted.await.unwrap());
         assert!(!client.put(&queue, message("late")).await);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_consumer_of_a_closed_queue_gets_the_outcome_of_the_deletion() {
+    let if_unused = Conditions {
+        if_unused: true,
+        ..Conditions::default()
+    };
+    for is_abandoned in [true, false] {
+        let (broker, stats) = (Broker::new(), Stats::default());
+        for queue in queues(&broker).await {
+            let mut client = broker.client();
+            assert!(client.put(&queue, message("a")).await);
+            let clearing =
+                (broker.queues).clear_deletion(&broker.metadata, &queue, &stats, if_unused);
+            let cleared = clearing.await.unwrap();
+            let attaching = client.session.attach(client.request(&queue, false));
+            // The host answers in order, so it has refused the consumer by now.
+            let consumers = client
+                .session
+                .stats(&queue)
+                .await
+                .map(|stats| stats.consumers);
+            assert_eq!(consumers.unwrap_or_default(), 0);
+            if !is_abandoned {
+                drop(broker.metadata.submit(cleared.command.clone()).await);
+            }
+            drop(cleared);
+            match attaching.attached.await {
+                Ok(()) => {
+                    assert!(is_abandoned);
+                    assert_eq!(client.bodies(1).await, ["a"]);
+                }
+                Err(error) => {
+                    assert!(matches!(error, ConsumeError::Queue(Error::NotFound(_))));
+                    assert!(broker.find(&queue.name).is_none());
+                }
+            }
+        }
     }
 }
 

@@ -142,6 +142,7 @@ fn put_reply(out: &mut BytesMut, reply: &Reply) {
         Reply::NotFound => out.put_u8(8),
         Reply::Unavailable => out.put_u8(9),
         Reply::Crashed => out.put_u8(10),
+        Reply::Closed => out.put_u8(16),
         Reply::Browsed(page) => {
             out.put_u8(13);
             put_uint(out, page.len() as u64);
@@ -290,6 +291,7 @@ fn reply(input: &mut Bytes) -> Result<Reply, Malformed> {
         8 => Reply::NotFound,
         9 => Reply::Unavailable,
         10 => Reply::Crashed,
+        16 => Reply::Closed,
         13 => {
             let count = count(input)?;
             Reply::Browsed(deliveries(input, count)?)

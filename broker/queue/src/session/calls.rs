@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use broker_runtime::clock::timeout;
+use broker_runtime::clock::{sleep, timeout};
 use machine::metadata::feature::Level;
 use machine::metadata::image::{Queue, QueueKind};
 use machine::queue::Credit;
@@ -19,6 +19,9 @@ use crate::{ConsumeError, ConsumeRequest, Error};
 /// How long any call waits for a host: a shard without leader answers nothing. Callers that wait less
 /// drop the call.
 const CALL_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// Between two attempts to consume from a queue that is [closed](crate::fence).
+const CLOSED_INTERVAL: Duration = Duration::from_millis(100);
 
 /// A resume takes back the message of a get that it has crossed. A reconnect causes up to two resumes.
 const GET_REPEATS: usize = 2;
@@ -90,7 +93,8 @@ impl Session {
         };
         let attached = Box::pin(async move {
             let name = queue.name.clone();
-            match call.answer().await {
+            let answer = timeout(CALL_TIMEOUT, guard.answer_when_open(call)).await;
+            match answer.unwrap_or(Err(TimedOut)) {
                 Ok(Reply::Consuming) => {
                     guard.stay();
                     Ok(())
@@ -375,6 +379,25 @@ pub(super) struct Entered {
 }
 
 impl Entered {
+    /// Repeats the consume while a deletion keeps the queue closed, because that deletion may be abandoned.
+    async fn answer_when_open(&self, mut call: Call) -> Result<Reply, TimedOut> {
+        loop {
+            match call.answer().await? {
+                Reply::Closed => sleep(CLOSED_INTERVAL).await,
+                reply => return Ok(reply),
+            }
+            let entered = {
+                let consumers = self.caller.shared.consumers.lock();
+                let attached = consumers.get(&self.consumer.0);
+                attached.map(|attached| (attached.queue.clone(), attached.resume))
+            };
+            let Some((queue, resume)) = entered else {
+                return Ok(Reply::NotFound);
+            };
+            call = self.caller.call(&queue, |call| Op::Consume(resume, call));
+        }
+    }
+
     /// By method, so that the whole of it moves into the future that calls this.
     pub(super) fn stay(&mut self) {
         self.stays = true;
