@@ -102,7 +102,9 @@ impl Cause {
             Self::DeliveryLimit => "Offset delivery count exceeded the threshold.",
             Self::Discarded => "An earlier record of the key failed, and the key was discarded.",
             Self::Unreadable => "The failure report has no readable origin.",
-            Self::Expired => "The record was still waiting at the end of the topic's retention.",
+            Self::Expired => {
+                "The record was still waiting when retention or compaction had to remove it."
+            }
         }
     }
 }
