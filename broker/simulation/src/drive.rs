@@ -145,8 +145,7 @@ impl World {
                 self.act(n, partition, effects);
             }
             if sweeps {
-                let hosted = self.nodes[n].hosted.get_mut(&partition).unwrap();
-                hosted.local.sweep(now_ms, now_ms, 0);
+                self.sweep(n, partition, now_ms);
                 late.insert(partition);
             }
             if !self.survives(n) {
@@ -413,6 +412,7 @@ impl World {
                 index_interval_bytes: 512,
                 index_bytes_max: 4096,
                 retention_ms: None,
+                retention_bytes: self.plan.retention_bytes,
                 compaction: self.plan.compacts.then_some(compaction::POLICY),
                 delete_delay_ms: 1000,
                 opened_after: node.left,

@@ -37,6 +37,7 @@ mod quorum;
 mod reading;
 mod reassignment;
 mod record;
+mod retention;
 mod session;
 mod store;
 mod summaries;

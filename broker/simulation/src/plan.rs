@@ -53,6 +53,8 @@ pub(crate) struct Plan {
     pub(crate) reassigns: bool,
     /// The topic is compacted, and no record is deleted by offset.
     pub(crate) compacts: bool,
+    /// Each replica deletes its oldest segments beyond this size. That needs a topic that is neither compacted nor tiered.
+    pub(crate) retention_bytes: Option<u64>,
     /// Without room, a cleaner keeps no tombstone or marker for a replica that is behind.
     pub(crate) cleaner_room: Room,
     /// Brokers stay away for longer than every retention. The faults go on for longer then.
@@ -80,6 +82,7 @@ impl Plan {
         let has_absences = dice.chance(400);
         let transactions = (seed % 3 == 2).then_some(!seed);
         let compacts = seed % 5 < 2;
+        let tiers = seed % 2 == 1 && seed % 5 > 2;
         let calm_ms = if compacts && dice.chance(750) {
             4_000
         } else {
@@ -117,7 +120,8 @@ impl Plan {
             compares_logs: seed % 2 == 1,
             reassigns: nodes > 3 && (seed % 7 < 4 || (compacts && transactions.is_some())),
             compacts,
-            tiers: seed % 2 == 1 && seed % 5 > 2,
+            retention_bytes: (!compacts && !tiers && seed % 13 < 5).then_some(8_192),
+            tiers,
             mirrors: false,
             dice,
         }
@@ -130,6 +134,7 @@ impl Plan {
             transactions: None,
             reassigns: false,
             compacts: false,
+            retention_bytes: None,
             tiers: false,
             delays: false,
             ..Self::draw(seed)

@@ -95,6 +95,7 @@ fn no_seed_breaks_a_promise() {
         "move cancelled",
         "compaction",
         "long absence",
+        "replica overtaken by retention",
         "leader changed during a copy",
         "purged log copied again",
         "release",
