@@ -183,7 +183,15 @@ impl Declared for Exchange {
             let why = format!("exchange '{name}' has {} bindings of others", others.len());
             return Ok(Removal::InUse(why));
         }
-        Removal::of(brokers.delete_exchange(vhost, name, false).await)
+        if only_if.unused {
+            match brokers.delete_unused_exchange(vhost, name, &own).await {
+                // Brokers that lack the route give the same answer as for an exchange that is gone.
+                Err(error) if error.is_not_found() => {}
+                answer => return Removal::of(answer),
+            }
+        }
+        let if_unused = only_if.unused && own.is_empty();
+        Removal::of(brokers.delete_exchange(vhost, name, if_unused).await)
     }
 }
 

@@ -38,6 +38,7 @@
 //! | `GET /v1/vhosts/{vhost}/exchanges/{name}` | | [`Exchange`] with its bindings |
 //! | `PUT /v1/vhosts/{vhost}/exchanges/{name}` | [`ExchangeSpec`] | [`Put`]`<`[`Exchange`]`>` |
 //! | `DELETE /v1/vhosts/{vhost}/exchanges/{name}?if_unused` | | 204 |
+//! | `POST /v1/vhosts/{vhost}/exchanges/{name}/delete` | `[`[`Binding`]`]` | 204 |
 //! | `POST`, `DELETE /v1/vhosts/{vhost}/exchanges/{name}/bindings` | [`Binding`] | 204; both are idempotent |
 //! | `GET /v1/shards` | | `[`[`Shard`]`]`; none before the first quorum queue |
 //! | `PUT`, `DELETE /v1/shards/{id}/members/{broker}` | | 202: the broker is joining, or leaving; both are idempotent |
@@ -188,7 +189,7 @@ pub use failure::{
     DeadLetterCount, FailureCounts, FailurePolicy, GroupFailures, GroupParked, GroupParkedKey,
     GroupResolve, ParkLimits,
 };
-pub use feature::{FeatureLevel, Features};
+pub use feature::{FeatureLevel, Features, level_warning};
 pub use figures::{
     BrokerFigures, ByVhost, ExchangeFigures, Figures, GroupFigures, History, HistoryOf,
     HistorySpan, QueueFigures, TopicFigures,

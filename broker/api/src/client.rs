@@ -428,6 +428,18 @@ impl Admin {
         self.empty(Method::DELETE, &path, &query, &()).await
     }
 
+    /// Refused (`in_use`) if the exchange has a binding that is not among `allowed`. Brokers up to release 0.3.0
+    /// answer `not_found` and delete nothing.
+    pub async fn delete_unused_exchange(
+        &self,
+        vhost: &str,
+        name: &str,
+        allowed: &[Binding],
+    ) -> Result<(), Error> {
+        let path = ["v1", "vhosts", vhost, "exchanges", name, "delete"];
+        self.empty(Method::POST, &path, &[], &allowed).await
+    }
+
     pub async fn bind(&self, vhost: &str, exchange: &str, binding: &Binding) -> Result<(), Error> {
         let path = ["v1", "vhosts", vhost, "exchanges", exchange, "bindings"];
         self.empty(Method::POST, &path, &[], binding).await

@@ -151,6 +151,26 @@ async fn measure(inner: &Inner, memory: &mut Memory, seen: &mut held_back::Seen)
     }
 }
 
+/// The groups of this broker as they are now. No leader is asked, so they have no lag.
+pub(super) async fn unmeasured(inner: &Inner) -> Report {
+    let (standings, partitions) = standings(inner).await;
+    let measurement = Measurement {
+        image: &inner.metadata.image(),
+        positions: HashMap::new(),
+        confirmed: HashSet::new(),
+        this: inner.metadata.this_broker(),
+        now_ms: wall_ms(),
+    };
+    let (before, mut memory) = (Memory::default(), Memory::default());
+    let groups = standings.into_iter();
+    let groups = groups.map(|standing| assess(standing, &measurement, &before, &mut memory));
+    Report {
+        groups: groups.collect(),
+        partitions,
+        measured_at: None,
+    }
+}
+
 /// Reads the commits again if a group looks overtaken. A client that commits and then deletes what it has read, as
 /// Kafka Streams does, may have done both while the leaders were asked.
 async fn confirm_commits(

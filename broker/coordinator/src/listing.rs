@@ -10,7 +10,15 @@ use crate::groups::Groups;
 use crate::runtime::{Runtime, partition_of};
 use crate::{Coordinators, remote, retry_while_unavailable};
 
-/// The groups of one broker, as of its last measurement.
+/// The moment that a list shows.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum AsOf {
+    LastMeasurement,
+    /// The groups have no lag. Brokers up to release 0.3.0 answer as of their last measurement.
+    Now,
+}
+
+/// The groups of one broker.
 pub(crate) struct Listing {
     pub(crate) groups: Vec<Group>,
     /// The partitions of the offsets topic that the broker has read. Release 0.2.0 does not tell them.
@@ -34,11 +42,23 @@ impl Coordinators {
     /// # Errors
     /// [`Incomplete`].
     pub async fn every_group(&self) -> Result<Vec<Group>, Incomplete> {
-        let is_loading = |cause: &Incomplete| matches!(cause, Incomplete::Loading(_));
-        retry_while_unavailable(|| self.every_group_now(), is_loading).await
+        self.complete_list(AsOf::LastMeasurement).await
     }
 
-    async fn every_group_now(&self) -> Result<Vec<Group>, Incomplete> {
+    /// As [`Self::every_group`], with the present members and commits, and without lag.
+    ///
+    /// # Errors
+    /// [`Incomplete`].
+    pub async fn current_groups(&self) -> Result<Vec<Group>, Incomplete> {
+        self.complete_list(AsOf::Now).await
+    }
+
+    async fn complete_list(&self, as_of: AsOf) -> Result<Vec<Group>, Incomplete> {
+        let is_loading = |cause: &Incomplete| matches!(cause, Incomplete::Loading(_));
+        retry_while_unavailable(|| self.try_list(as_of), is_loading).await
+    }
+
+    async fn try_list(&self, as_of: AsOf) -> Result<Vec<Group>, Incomplete> {
         let image = self.0.metadata.image();
         let Some(topic) = Runtime::<Groups>::topic(&image) else {
             return Ok(self.groups().await);
@@ -49,7 +69,7 @@ impl Coordinators {
         let leaders: Vec<BrokerId> = leaders.collect::<Result<_, _>>()?;
         let brokers: BTreeSet<BrokerId> = leaders.iter().copied().collect();
         let questions = brokers.into_iter().map(|broker| async move {
-            Some((broker, remote::listing(&self.0.mesh, broker).await?))
+            Some((broker, remote::listing(&self.0.mesh, broker, as_of).await?))
         });
         let answers = join_all(questions).await;
         merge(&leaders, answers.into_iter().flatten().collect())

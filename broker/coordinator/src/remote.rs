@@ -11,7 +11,7 @@ use futures::future::BoxFuture;
 use model::{BrokerId, TopicId, TopicPartition};
 
 use super::lag::{Ask, Position, Positions, get_asks, get_positions, put_asks, put_positions};
-use super::listing::Listing;
+use super::listing::{AsOf, Listing};
 use super::{Coordinators, DeleteError, Existing, ResetError, Unavailable};
 
 /// First byte of a request.
@@ -27,6 +27,7 @@ const RESET: u8 = 5;
 /// A commit in the group's name, in JSON.
 const COMMIT: u8 = 6;
 /// As [`GROUPS`], with the partitions of the offsets topic that they cover. Release 0.2.0 gives an empty answer.
+/// A second byte of 1 asks for [`AsOf::Now`].
 const LISTING: u8 = 7;
 
 /// Answers to [`DELETE`]; any other byte means that the coordinator cannot answer now.
@@ -70,9 +71,15 @@ impl Handler for Server {
                 Box::pin(std::future::ready(Bytes::from(json)))
             }
             Ok(LISTING) => {
-                let report = self.coordinators.report();
-                let json = serde_json::to_vec(&(&report.groups, &report.partitions));
-                Box::pin(std::future::ready(json.unwrap_or_default().into()))
+                let coordinators = self.coordinators.clone();
+                Box::pin(async move {
+                    let report = match request.first() {
+                        Some(1) => Arc::new(crate::lag::unmeasured(&coordinators.0).await),
+                        _ => coordinators.report(),
+                    };
+                    let json = serde_json::to_vec(&(&report.groups, &report.partitions));
+                    json.unwrap_or_default().into()
+                })
             }
             Ok(DELETE) => {
                 let coordinators = self.coordinators.clone();
@@ -140,8 +147,8 @@ pub(super) async fn groups_of_all(mesh: &Mesh, metadata: &metadata::Handle) -> V
 }
 
 /// `None` if the broker does not answer.
-pub(super) async fn listing(mesh: &Mesh, broker: BrokerId) -> Option<Listing> {
-    let request = Bytes::from_static(&[LISTING]);
+pub(super) async fn listing(mesh: &Mesh, broker: BrokerId, as_of: AsOf) -> Option<Listing> {
+    let request = Bytes::copy_from_slice(&[LISTING, u8::from(as_of == AsOf::Now)]);
     let json = mesh
         .call(broker, Service::Coordinator, request)
         .await

@@ -24,5 +24,6 @@ mod shortage;
 mod stranded;
 mod streams;
 mod topology;
+mod unused;
 
 use broker_amqp::testing::client as amqp_client;

@@ -174,6 +174,7 @@ descriptions:
   GET /v1/vhosts/{vhost}/exchanges/{name}: One exchange, with its bindings.
   PUT /v1/vhosts/{vhost}/exchanges/{name}: Declares an exchange. Answers 409 if it exists with other properties.
   DELETE /v1/vhosts/{vhost}/exchanges/{name}: Deletes an exchange. `?if_unused` requires that it has no bindings.
+  POST /v1/vhosts/{vhost}/exchanges/{name}/delete: Deletes an exchange, unless it has a binding that the body does not list.
   POST /v1/vhosts/{vhost}/exchanges/{name}/bindings: Binds a queue or an exchange to this exchange.
   DELETE /v1/vhosts/{vhost}/exchanges/{name}/bindings: Removes a binding.
   POST /v1/vhosts/{vhost}/route: Shows which queues a message would reach, and why. It publishes nothing.

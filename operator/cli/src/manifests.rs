@@ -4,7 +4,7 @@
 
 use std::path::PathBuf;
 
-use api::admin::{ErrorCode, UserSpec};
+use api::admin::{ErrorCode, UserSpec, level_warning};
 use api::config::tiering::{ENABLE, NO_STORE, SYSTEM_ENABLE};
 use broker::admin::DryRun;
 use operator::local::manifest::{Document, Located, Manifests, Problem, Sources};
@@ -58,7 +58,9 @@ pub(crate) fn dry_run(
     };
     let mut brokers = DryRun::new(config.stream_defaults(), BROKERS);
     let mut problems = Vec::new();
-    if manifests.cluster.is_some() {
+    if let Some(Located { resource, document }) = &manifests.cluster {
+        let warning = resource.spec.feature_level.and_then(level_warning);
+        warnings.extend(warning.map(|warning| document.problem("spec.featureLevel", warning)));
         brokers.configure(&config);
         if !config.base.settings.contains_key(SYSTEM_ENABLE) {
             problems.extend(tiering_without_store(manifests, warnings));

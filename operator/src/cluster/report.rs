@@ -162,7 +162,10 @@ fn summary(
             },
             None => Summary::Ready {
                 reason: "BrokersReady",
-                message: format!("{ready} brokers are ready"),
+                message: match status.feature_level.and_then(api::admin::level_warning) {
+                    Some(warning) => format!("{ready} brokers are ready; {warning}"),
+                    None => format!("{ready} brokers are ready"),
+                },
             },
         },
     }

@@ -26,6 +26,9 @@ pub struct Health {
     /// The cluster was restored, and nothing expires until `millrace restore finish`. This is no fault.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub restore_held: bool,
+    /// The protections that the cluster's feature level lacks. This is no fault.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub level_warning: Option<String>,
 }
 
 /// A count, and the first [`NAMES_MAX`](super::NAMES_MAX) of what it counts.

@@ -7,6 +7,7 @@ use axum::http::StatusCode;
 use machine::metadata::bindings::Bindings;
 use machine::metadata::command::{Command, Reply};
 use machine::metadata::image::{self, Image, Vhost};
+use machine::metadata::{seal, topology};
 use machine::value::Table;
 use serde::Deserialize;
 
@@ -102,11 +103,7 @@ pub(super) async fn delete(
     Path((vhost, name)): Path<(String, String)>,
     OnlyParams(DeleteIf { if_unused }): OnlyParams<DeleteIf>,
 ) -> Result<StatusCode, Failure> {
-    get(&api, &vhost, &name)?;
-    if name.is_empty() || name.starts_with(RESERVED) {
-        let message = format!("exchange '{name}' belongs to the broker");
-        return Err(Failure::new(ErrorCode::Invalid, message));
-    }
+    check_deletable(&api, &vhost, &name)?;
     let command = Command::DeleteExchange {
         vhost,
         name,
@@ -114,6 +111,53 @@ pub(super) async fn delete(
     };
     api.submit(command).await?;
     Ok(StatusCode::NO_CONTENT)
+}
+
+/// Below the level of seals, the check and the deletion are two steps.
+pub(super) async fn delete_unused(
+    State(api): State<Api>,
+    Path((vhost, name)): Path<(String, String)>,
+    Body(allowed): Body<Vec<Binding>>,
+) -> Result<StatusCode, Failure> {
+    check_deletable(&api, &vhost, &name)?;
+    let stored = |binding: Binding| {
+        Ok(image::Binding {
+            source: name.as_str().into(),
+            arguments: table(&binding.arguments)?,
+            destination: destination(binding.destination),
+            routing_key: binding.routing_key.into(),
+        })
+    };
+    let mut bindings = (allowed.into_iter().map(stored)).collect::<Result<Vec<_>, Failure>>()?;
+    let image = api.image();
+    let found = find_vhost(&image, &vhost)?;
+    topology::check_bound_only_by(found, &name, &bindings)?;
+    let present = found.bindings.get(name.as_str());
+    bindings.retain(|binding| present.is_some_and(|all| all.contains(binding)));
+    let command = if image.level < seal::LEVEL {
+        Command::DeleteExchange {
+            vhost,
+            name,
+            if_unused: bindings.is_empty(),
+        }
+    } else {
+        Command::DeleteUnusedExchange {
+            vhost,
+            name,
+            bindings,
+        }
+    };
+    api.submit(command).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+fn check_deletable(api: &Api, vhost: &str, name: &str) -> Result<(), Failure> {
+    get(api, vhost, name)?;
+    if name.is_empty() || name.starts_with(RESERVED) {
+        let message = format!("exchange '{name}' belongs to the broker");
+        return Err(Failure::new(ErrorCode::Invalid, message));
+    }
+    Ok(())
 }
 
 pub(super) async fn bind(

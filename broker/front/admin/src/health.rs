@@ -3,7 +3,7 @@
 use std::fmt;
 use std::sync::Arc;
 
-use api::admin::{Health, PartitionName, QueueName};
+use api::admin::{Health, PartitionName, QueueName, level_warning};
 use axum::Json;
 use axum::extract::State;
 use broker_config::Config;
@@ -32,6 +32,7 @@ pub(super) async fn show(State(api): State<Api>) -> Json<Health> {
 fn health(config: &Config, image: &Image) -> Health {
     let mut health = Health {
         restore_held: image.is_restore_held(),
+        level_warning: level_warning(image.level.0.into()),
         ..Health::default()
     };
     for topic in image

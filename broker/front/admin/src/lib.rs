@@ -316,6 +316,10 @@ fn routes() -> Router<Api> {
                 .delete(exchange::delete),
         )
         .route(
+            "/v1/vhosts/{vhost}/exchanges/{name}/delete",
+            post(exchange::delete_unused),
+        )
+        .route(
             "/v1/vhosts/{vhost}/exchanges/{name}/bindings",
             post(exchange::bind).delete(exchange::unbind),
         )

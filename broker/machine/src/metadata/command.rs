@@ -339,6 +339,12 @@ pub enum Command {
     Link(super::link::Request),
     /// Needs level 11.
     Seal(super::seal::Request),
+    /// Refused if the exchange has a binding that is not among `bindings`. Needs level 11.
+    DeleteUnusedExchange {
+        vhost: String,
+        name: String,
+        bindings: Vec<super::image::Binding>,
+    },
 }
 
 /// The topic of a stream queue, and what it is made with if it is not there.

@@ -98,7 +98,7 @@ fn level_of(command: &Command) -> i16 {
         Command::Archive(request) => request.level().0,
         Command::Restore(_) => super::restore::LEVEL.0,
         Command::Link(_) => super::link::LEVEL.0,
-        Command::Seal(_) => super::seal::LEVEL.0,
+        Command::Seal(_) | Command::DeleteUnusedExchange { .. } => super::seal::LEVEL.0,
         Command::Recovery(_) => super::recovery::LEVEL.0,
         command if stream_bounds::names_tiering(command) => super::archive::LEVEL.0,
         Command::ConvertQueue { .. } => conversion::LEVEL.0,

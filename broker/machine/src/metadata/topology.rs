@@ -91,6 +91,14 @@ pub(super) fn carry_out(image: &mut Image, command: Command) -> Result<Reply, Re
         } => unbinding_in(image, &vhost, |v, sources| {
             delete_exchange(v, sources, &vhost, &name, if_unused)
         }),
+        Command::DeleteUnusedExchange {
+            vhost,
+            name,
+            bindings,
+        } => unbinding_in(image, &vhost, |v, sources| {
+            check_bound_only_by(v, &name, &bindings)?;
+            delete_exchange(v, sources, &vhost, &name, false)
+        }),
         Command::DeclareQueue {
             vhost,
             name,
@@ -263,6 +271,21 @@ fn declare_exchange(image: &mut Image, in_: &str, exchange: Exchange) -> Result<
             .insert(Arc::clone(&exchange.name), Arc::new(exchange));
     }
     Ok(Reply::Declared { created: true })
+}
+
+/// # Errors
+/// [`Refusal::InUse`] if the exchange has a binding that is not among `allowed`.
+pub fn check_bound_only_by(vhost: &Vhost, name: &str, allowed: &[Binding]) -> Result<(), Refusal> {
+    let mut others = vhost.bindings.get(name).cloned().unwrap_or_default();
+    for binding in allowed {
+        others.remove(binding);
+    }
+    match others.all().len() {
+        0 => Ok(()),
+        count => Err(Refusal::InUse(format!(
+            "exchange '{name}' has {count} bindings of others"
+        ))),
+    }
 }
 
 /// Deleting what is not there is no error, as in RabbitMQ.

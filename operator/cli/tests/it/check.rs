@@ -411,3 +411,19 @@ fn the_proxy_keys_are_judged_by_the_listeners_on_kubernetes() {
         assert!(text.contains(fault), "{config}: {text}");
     }
 }
+
+#[test]
+fn a_feature_level_without_exact_deletions_is_valid_and_gets_a_warning() {
+    let at = |level: u8| {
+        piped(format!(
+            "apiVersion: millrace.dev/v1\nkind: BrokerCluster\nmetadata: {{name: shop}}\nspec:\n  storage: {{size: 1Gi}}\n  featureLevel: {level}\n"
+        ))
+    };
+    let (code, text) = at(10);
+    assert_eq!(code, 0, "{text}");
+    assert!(
+        text.contains(":6: spec.featureLevel: at feature level 10"),
+        "{text}"
+    );
+    assert_eq!(at(11), right(1));
+}

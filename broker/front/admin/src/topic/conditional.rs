@@ -1,8 +1,8 @@
 //! Deleting a topic only if it is empty or unused. What cannot be confirmed counts as not so.
 //!
 //! The first check changes nothing, so a topic in use is not disturbed. The second one runs under a
-//! [seal](machine::metadata::seal), which makes it exact for records and for the queues that read the topic. The seal does
-//! not keep a group from joining after that check. Below the level of seals there is only the first check.
+//! [seal](machine::metadata::seal), which makes it exact for records and for the queues that read the topic. A group
+//! that joins after that check counts as joining after the deletion. Below the level of seals there is only the first check.
 
 use api::admin::{ErrorCode, Group};
 use axum::extract::{Path, State};
@@ -110,7 +110,7 @@ async fn check_groups(api: &Api, image: &Image, topic: &Topic) -> Result<(), Fai
     let groups = api
         .parts
         .coordinators
-        .every_group()
+        .current_groups()
         .await
         .map_err(|cause| {
             let message = format!("{cause}, so the topic may have consumers");

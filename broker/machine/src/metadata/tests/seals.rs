@@ -1,6 +1,7 @@
 //! Deletions under a seal.
 
 use super::super::feature::Level;
+use super::super::image::{Binding, Destination, ExchangeKind};
 use super::super::seal::{Conditions, Emptied, LEVEL, Request, Target};
 use super::super::topology::SOURCE_TOPIC;
 use super::*;
@@ -133,4 +134,45 @@ fn the_seal_of_a_quorum_queue_outlasts_any_broker() {
     assert!(cluster.image.seals.refuses_consumers(0));
     cluster.done(delete(&target));
     assert!(cluster.image.seals.was_deleted_as_empty(Emptied::Queue(0)));
+}
+
+#[test]
+fn a_binding_behind_the_check_refuses_the_deletion_of_an_unused_exchange() {
+    let mut cluster = cluster();
+    let (vhost, name) = ("/".to_owned(), "x".to_owned());
+    declare(&mut cluster, false, Table::default());
+    cluster.apply(Command::DeclareExchange {
+        vhost: vhost.clone(),
+        name: name.clone(),
+        kind: ExchangeKind::Direct,
+        durable: true,
+        auto_delete: false,
+        internal: false,
+        arguments: Table::default(),
+    });
+    let [own, late] = ["own", "late"].map(|key| Binding {
+        source: "x".into(),
+        destination: Destination::Queue("q".into()),
+        routing_key: key.into(),
+        arguments: Table::default(),
+    });
+    for binding in [&own, &late] {
+        cluster.apply(Command::Bind {
+            vhost: vhost.clone(),
+            source: name.clone(),
+            destination: binding.destination.clone(),
+            routing_key: binding.routing_key.to_string(),
+            arguments: Table::default(),
+        });
+    }
+    let deletion = |bindings| Command::DeleteUnusedExchange {
+        vhost: vhost.clone(),
+        name: name.clone(),
+        bindings,
+    };
+    let reply = cluster.apply(deletion(vec![own.clone(), own.clone()]));
+    assert!(matches!(reply, Reply::Refused(Refusal::InUse(_))));
+    assert_eq!(cluster.image.vhosts["/"].bindings["x"].all().len(), 2);
+    assert_eq!(cluster.apply(deletion(vec![late, own])), Reply::Done);
+    assert!(!cluster.image.vhosts["/"].exchanges.contains_key("x"));
 }

@@ -43,6 +43,9 @@ pub(super) async fn run(admin: &Admin, format: Format, exit_zero: bool) -> Resul
             "the cluster was restored and is held: nothing expires until `millrace restore finish`",
         );
     }
+    if let Some(warning) = &health.level_warning {
+        note(warning);
+    }
     let rows = [
         row("partitions offline", &health.offline),
         row("partitions under min ISR", &health.under_min_isr),
