@@ -4,7 +4,6 @@ import contextlib
 import json
 import subprocess
 import sys
-import time
 import urllib.error
 import urllib.parse
 import urllib.request
@@ -12,23 +11,28 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
-sys.path.append(str(Path(__file__).resolve().parents[1] / "lib"))
-import cluster
+sys.path.append(str(Path(__file__).resolve().parents[1]))
+from lib import cluster
+from lib.wait import until
 
 HERE = Path(__file__).resolve().parent
 DEADLINE_S = 60
-POLL_INTERVAL_S = 0.2
 PROMETHEUS = "127.0.0.1:9090"
 ADMIN_PORTS = (9644, 9645, 9646)
 
 
 def await_none(problems: Callable[[], list[str]]) -> None:
     """Returns when there are no problems. Exits with those that remain at the deadline."""
-    deadline = time.monotonic() + DEADLINE_S
-    while found := problems():
-        if time.monotonic() > deadline:
-            sys.exit("\n".join(found))
-        time.sleep(POLL_INTERVAL_S)
+    found: list[str] = []
+
+    def are_gone() -> bool:
+        found[:] = problems()
+        return not found
+
+    try:
+        until("the end of the problems", are_gone, DEADLINE_S)
+    except AssertionError as error:
+        sys.exit("\n".join([str(error), *found]))
 
 
 def ask(path: str, parameters: dict[str, str]) -> Any:
@@ -57,7 +61,7 @@ def running(binary: str, manifests: str, folder: Path) -> Iterator[None]:
     with (
         prometheus(folder),
         cluster.running(binary, folder / "source", "--brokers", "1", "--port-offset", "100", cwd=folder),
-        cluster.running(binary, folder / "data", "-f", HERE / "cluster.yaml", cwd=folder) as local,
+        cluster.running(binary, folder / "data", "-f", HERE / "cluster.yaml", "--port-offset", "0", cwd=folder) as local,
     ):
         try:
             yield

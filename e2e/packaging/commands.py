@@ -3,11 +3,12 @@
 import os
 import shutil
 import subprocess
-import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
+
+from lib.wait import until
 
 ROOT = Path(__file__).resolve().parents[2]
 MILLRACE = Path(os.environ["MILLRACE"])
@@ -53,11 +54,12 @@ def server(*command: Word, env: dict[str, str] | None = None) -> Iterator[WaitFo
     process = subprocess.Popen(command, env=env)
 
     def wait_for(condition: Callable[[], object]) -> None:
-        deadline = time.monotonic() + PATIENCE_SECONDS
-        while not condition():
-            assert process.poll() is None, f"{command} ended"
-            assert time.monotonic() < deadline, f"gave up waiting for {command}"
-            time.sleep(0.2)
+        def holds() -> object:
+            found = condition()
+            assert found or process.poll() is None, f"{command} ended"
+            return found
+
+        until(str(command), holds, PATIENCE_SECONDS)
 
     try:
         yield wait_for

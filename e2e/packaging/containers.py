@@ -10,6 +10,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 from commands import IMAGE, PATIENCE_SECONDS, Word, attempt, run
+from lib import wait
 
 BRIDGE = "bridge0"
 SUBNET = "10.77.0"
@@ -18,10 +19,7 @@ NUMBERS = itertools.count(1)
 
 
 def until(what: str, condition: Callable[[], object]) -> None:
-    deadline = time.monotonic() + PATIENCE_SECONDS
-    while not condition():
-        assert time.monotonic() < deadline, f"gave up waiting for {what}"
-        time.sleep(0.05)
+    wait.until(what, condition, PATIENCE_SECONDS)
 
 
 def address_of(host: str) -> str:

@@ -22,8 +22,8 @@ from meter import thread_seconds
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
 sys.path.append(os.path.join(ROOT, "e2e/faults/campaign"))
-sys.path.append(os.path.join(ROOT, "e2e/lib"))
-import cluster as local_mode
+sys.path.append(os.path.join(ROOT, "e2e"))
+from lib import program
 from brokers import Brokers, wait_for
 
 # Retention deletes segments and their files within seconds. The defaults take up to six minutes.
@@ -33,7 +33,7 @@ RETENTION_KEYS = ("log.retention.check.interval.ms=1000", "log.segment.delete.de
 @functools.cache
 def binary() -> str:
     """MILLRACE, or else a build of this checkout. Benchmarks default to PROFILE=release."""
-    return local_mode.binary("release")
+    return program.binary("release")
 
 
 def setup(*needs: str) -> None:

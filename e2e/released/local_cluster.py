@@ -8,7 +8,6 @@ import pathlib
 import subprocess
 import sys
 import tempfile
-import time
 import urllib.error
 import urllib.request
 from collections.abc import Callable, Iterator
@@ -17,12 +16,14 @@ from typing import Any, TypeVar
 import pika
 import yaml
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-import cluster as local_mode
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1]))
+from lib import cluster as local_mode
+from lib import wait
+from lib.ports import RELEASED_OFFSETS
 
 HERE = pathlib.Path(__file__).parent
 # The stored metadata names the brokers' ports, so the offset is the one that the data was recorded with.
-PORT_OFFSET = 13800
+PORT_OFFSET = RELEASED_OFFSETS[0]
 BROKERS = 3
 KAFKA_PORT, AMQP_PORT, ADMIN_PORT, MANAGEMENT_PORT, REGISTRY_PORT = (port + PORT_OFFSET for port in (9092, 5672, 9644, 15672, 8081))
 MQTT_PORT, STOMP_PORT = 1883 + PORT_OFFSET, 1888 + PORT_OFFSET
@@ -34,14 +35,8 @@ T = TypeVar("T")
 
 def eventually(attempt: Callable[[], T]) -> T:
     """Repeats `attempt` until it passes its assertions. At the deadline its failure is the caller's."""
-    deadline = time.monotonic() + DEADLINE_S
-    while True:
-        try:
-            return attempt()
-        except (AssertionError, OSError):
-            if time.monotonic() > deadline:
-                raise
-            time.sleep(0.2)
+    passed: list[T] = wait.eventually(lambda: [attempt()], DEADLINE_S)
+    return passed[0]
 
 
 def http(url: str, method: str = "GET", body: Any = None, login: str = "guest:guest") -> bytes:

@@ -34,7 +34,7 @@ def source(binary: str, data: pathlib.Path) -> Iterator[None]:
     folder.mkdir(exist_ok=True)
     with running_beside(binary, folder, SOURCE_MANIFEST, SHIFT):
         yield
-    for file in (folder / "log", *folder.glob("data/*.log"), *folder.glob("data/*.properties")):
+    for file in (folder / "data.log", *folder.glob("data/*.log"), *folder.glob("data/*.properties")):
         file.unlink()
 
 

@@ -1,0 +1,98 @@
+"""An HTTP proxy that makes a store misbehave."""
+
+import collections
+import contextlib
+import http.client
+import http.server
+import random
+import socket
+import ssl
+import threading
+import time
+from typing import Any
+
+FAULTS = ("delay", "unavailable", "cut_body", "lose_answer")
+DELAY_S_MAX = 0.3
+
+
+class Proxy(http.server.ThreadingHTTPServer):
+    """The test changes the attributes while it runs."""
+
+    request_queue_size = 128
+
+    def __init__(self, upstream_port: int, tls: ssl.SSLContext | None = None, address: str = "127.0.0.1") -> None:
+        super().__init__((address, 0), Handler)
+        self.upstream_port, self.tls = upstream_port, tls
+        self.endpoint = f"{'https' if tls else 'http'}://{address}:{self.server_port}"
+        # The share of requests that gets each of FAULTS.
+        self.rates: dict[str, float] = {}
+        # Every connection is closed without an answer.
+        self.is_away = False
+        # A refused create-if-absent is answered as a success.
+        self.ignores_conditions = False
+        # How often each fault and each method has happened.
+        self.counts: collections.Counter[str] = collections.Counter()
+        self.random = random.Random(1)
+        threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
+
+    def draw(self) -> str | None:
+        if self.is_away:
+            return "away"
+        return next((fault for fault, rate in self.rates.items() if self.random.random() < rate), None)
+
+    def finish_request(self, request: Any, client_address: Any) -> None:
+        request.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        # A killed broker resets its connections, and one without the CA ends the handshake.
+        with contextlib.suppress(OSError, http.client.HTTPException):
+            with self.tls.wrap_socket(request, server_side=True) if self.tls else request as connection:
+                super().finish_request(connection, client_address)
+
+    def close(self) -> None:
+        self.is_away = True
+        self.shutdown()
+        self.server_close()
+
+
+class Handler(http.server.BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+    server: Proxy
+
+    def relay(self) -> None:
+        length = int(self.headers.get("Content-Length", 0))
+        body, fault = self.rfile.read(length), self.server.draw()
+        self.server.counts.update([self.command, fault or "none"])
+        self.close_connection = fault in ("away", "cut_body", "lose_answer") or len(body) < length
+        if fault == "away" or len(body) < length:
+            return
+        if fault == "unavailable":
+            return self.answer(503, [], b"<Error><Code>SlowDown</Code></Error>")
+        if fault == "delay":
+            time.sleep(self.server.random.uniform(0, DELAY_S_MAX))
+        # The header Host stays, because it is signed.
+        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.server.upstream_port)) as upstream:
+            upstream.request(self.command, self.path, body or None, dict(self.headers))
+            response = upstream.getresponse()
+            status, headers, body = response.status, response.getheaders(), response.read()
+        if status == 412 and self.server.ignores_conditions:
+            status, headers, body = 200, [("ETag", '"0"')], b""
+        if fault != "lose_answer":
+            self.answer(status, headers, body, is_cut=fault == "cut_body")
+
+    def answer(self, status: int, headers: list[tuple[str, str]], body: bytes, is_cut: bool = False) -> None:
+        self.send_response_only(status)
+        own = {"connection", "transfer-encoding"} | (set() if self.command == "HEAD" else {"content-length"})
+        for name, value in headers:
+            if name.lower() not in own:
+                self.send_header(name, value)
+        if self.command != "HEAD":
+            self.send_header("Content-Length", str(len(body)))
+        if self.close_connection:
+            self.send_header("Connection", "close")
+        self.end_headers()
+        if self.command != "HEAD":
+            self.wfile.write(body[: len(body) // 2] if is_cut else body)
+
+    do_GET = do_HEAD = do_PUT = do_POST = do_DELETE = relay
+
+    def log_message(self, format: str, *arguments: Any) -> None:
+        pass
