@@ -1,7 +1,6 @@
 """Runs the campaign with a backup and with tiered topics, and restores a new cluster at its end."""
 
 import contextlib
-import importlib
 import pathlib
 import sys
 import uuid
@@ -13,9 +12,8 @@ from brokers import Brokers, Failure, run
 from load import PARTITIONS, SEGMENT_S, TOPIC
 from stage import Stage
 
-# The S3 server and the proxy are those of the backup suite.
-sys.path.append(str(pathlib.Path(__file__).parents[2] / "suites/backup"))
-proxy, servers = map(importlib.import_module, ("proxy", "servers"))
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2]))
+from lib.servers import object_stores, proxy
 
 # The share of requests that gets each fault of the proxy.
 FAULT_RATE = 0.02
@@ -28,11 +26,11 @@ class Store:
     """An S3 server behind a faulty proxy, which listens on the brokers' bridge."""
 
     def __init__(self, brokers: Brokers) -> None:
-        self.binary, self.url, self.secret = brokers.binary, f"s3://{servers.BUCKET}/{uuid.uuid4().hex}", brokers.directory / "store-keys"
-        self.proxy = proxy.Proxy(servers.seaweedfs(), address=f"{brokers.network.subnet}.254")
+        self.binary, self.url, self.secret = brokers.binary, f"s3://{object_stores.BUCKET}/{uuid.uuid4().hex}", brokers.directory / "store-keys"
+        self.proxy = proxy.Proxy(object_stores.seaweedfs(), address=f"{brokers.network.subnet}.254")
         self.proxy.rates = dict.fromkeys(proxy.FAULTS, FAULT_RATE)
         self.secret.mkdir()
-        for name, value in servers.S3_KEYS.items():
+        for name, value in object_stores.S3_KEYS.items():
             (self.secret / name).write_text(value)
 
     def keys(self, prefix: str = "millrace.object.store") -> list[str]:

@@ -6,11 +6,12 @@ import signal
 import socket
 import time
 
-import wire
 from confluent_kafka import ConsumerGroupTopicPartitions, KafkaException, TopicPartition
 from confluent_kafka.admin import AdminClient
-from tiers import FEW_COORDINATORS, Tiering, Topic, holders
-from waiting import DEADLINE_S, free_port, until
+from lib.ports import free_port
+from lib.tiers import FEW_COORDINATORS, Tiering, Topic, holders
+from lib.wait import DEADLINE_S, until
+from lib.wire import kafka as wire
 
 EAGER = FEW_COORDINATORS | {
     "log.cleaner.backoff.ms": 100,

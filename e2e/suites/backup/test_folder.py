@@ -4,9 +4,9 @@ import json
 import shutil
 import uuid
 
-from brokers import Refused
-from case import Case
-from waiting import until
+from lib.api import Refused
+from lib.case import Case
+from lib.wait import until
 
 # The metadata get a new base after 720 points. Until then every point needs the first one.
 POINTS_UNTIL_DELETION_MAX = 2000

@@ -10,12 +10,12 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pika
-import proxy
-import wire
-from case import Case
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, KafkaException, TopicPartition
-from tiers import FEW_COORDINATORS, Topic
-from waiting import IS_SLOW, until
+from lib.case import Case
+from lib.servers import proxy
+from lib.tiers import FEW_COORDINATORS, Topic
+from lib.wait import IS_SLOW, until
+from lib.wire import kafka as wire
 
 RESTORES = int(os.environ.get("RESTORES", "200" if IS_SLOW else "6"))
 # A restore mostly waits, for the store and for its elections.

@@ -1,31 +1,22 @@
 """The fields `objectStore`, `backup` and `restore` of a BrokerCluster, in local mode and in `millrace check`."""
 
-import contextlib
 import http.server
 import json
 import os
-import socket
 import subprocess
-import sys
 import threading
 from pathlib import Path
 
 import yaml
-from brokers import environment, millrace
-from case import Case
-from waiting import DEADLINE_S, until
+from lib.case import Case
+from lib.cluster import launch
+from lib.manifests import resource
+from lib.ports import free_offset
+from lib.program import binary, environment, millrace
+from lib.wait import DEADLINE_S, until
 
-sys.path.append(str(Path(__file__).resolve().parents[2] / "lib"))
-from cluster import Local
-
-PORTS = (5672, 7644, 9092, 9292, 9644, 15672)
-BROKERS_MAX = 2
 FOLDER = {"url": "file://the store"}
 BACKUP = {"objectStore": FOLDER, "backup": {"interval": "250ms"}, "config": {"millrace.backup.hold.ms": 250}}
-
-
-def resource(kind, name, **spec):
-    return {"apiVersion": "millrace.dev/v1", "kind": kind, "metadata": {"name": name}, "spec": spec}
 
 
 def manifests(**spec):
@@ -37,19 +28,9 @@ def manifests(**spec):
     ]
 
 
-def free_offset():
-    for offset in range(14_000 + os.getpid() % 100 * 10, 16_000, 10):
-        with contextlib.suppress(OSError):
-            for port in PORTS:
-                for broker in range(BROKERS_MAX):
-                    socket.create_server(("127.0.0.1", port + offset + broker)).close()
-            return offset
-    raise AssertionError("no ports are free")
-
-
 class Manifests(Case):
     def setUp(self):
-        self.home = self.scratch()
+        self.home, self.offsets = self.scratch(), {}
 
     def write(self, documents):
         file = self.home / "manifests.yaml"
@@ -57,14 +38,8 @@ class Manifests(Case):
         return file
 
     def launch(self, name, documents):
-        data, log, ready = (self.home / f"{name}{suffix}" for suffix in ("", ".log", ".ready"))
-        # A killed process leaves this file.
-        ready.unlink(missing_ok=True)
-        words = ["local", "-f", self.write(documents), "--data", name, "--ready-file", ready, "--port-offset", free_offset(), "--no-registry"]
-        words += ["--no-mqtt", "--no-stomp"]
-        with log.open("w") as output:
-            process = subprocess.Popen([os.environ["MILLRACE"], *map(str, words)], cwd=self.home, env=environment(), stdout=output, stderr=output)
-        local = Local(process, data, log, ready)
+        offset = self.offsets.get(name) or self.offsets.setdefault(name, self.enterContext(free_offset()))
+        local = launch(binary(), Path(name), "-f", self.write(documents), "--port-offset", offset, "--no-registry", cwd=self.home)
         self.addCleanup(local.kill)
         return local
 

@@ -9,8 +9,8 @@ import threading
 import unittest
 
 import pika
-from case import BACKUP, Case
-from waiting import DEADLINE_S, IS_SLOW, until
+from lib.case import BACKUP, Case
+from lib.wait import DEADLINE_S, IS_SLOW, until
 
 KINDS = ("classic", "quorum")
 PERSISTENT = pika.BasicProperties(delivery_mode=2)

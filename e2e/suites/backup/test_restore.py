@@ -8,10 +8,11 @@ import unittest
 from pathlib import Path
 
 import pika
-from brokers import Refused, millrace
-from case import BACKUP, Case, rfc3339
 from confluent_kafka import Consumer, TopicPartition
-from waiting import IS_SLOW, until
+from lib.api import Refused
+from lib.case import BACKUP, Case, rfc3339
+from lib.program import millrace
+from lib.wait import IS_SLOW, until
 
 BODIES = [b"%d" % number for number in range(30)]
 

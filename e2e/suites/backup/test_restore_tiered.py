@@ -6,9 +6,9 @@ import shutil
 import time
 
 import pika
-from brokers import millrace
-from case import BACKUP, Case
-from waiting import until
+from lib.case import BACKUP, Case
+from lib.program import millrace
+from lib.wait import until
 
 MIB = 1 << 20
 VALUES = [b"%04d" % number + os.urandom(100_000) for number in range(60)]

@@ -1,6 +1,6 @@
 """The sample that CI runs: a backup into a folder, a restore from it, and a tiered topic."""
 
-from tiers import Tiering, Topic
+from lib.tiers import Tiering, Topic
 
 
 class Sample(Tiering):

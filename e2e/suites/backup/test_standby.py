@@ -10,11 +10,11 @@ import threading
 import time
 
 import pika
-from brokers import Refused
-from case import BACKUP, Case
 from confluent_kafka import Consumer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
-from waiting import DEADLINE_S, IS_SLOW, until
+from lib.api import Refused
+from lib.case import BACKUP, Case
+from lib.wait import DEADLINE_S, IS_SLOW, until
 
 MIB = 1 << 20
 KINDS = ("classic", "quorum")

@@ -7,13 +7,12 @@ import subprocess
 import time
 
 import pika
-import proxy
-import servers
-import wire
-from brokers import millrace
-from case import Case
-from tiers import Topic
-from waiting import DEADLINE_S, IS_SLOW, until
+from lib.case import Case
+from lib.program import millrace
+from lib.servers import object_stores, proxy
+from lib.tiers import Topic
+from lib.wait import DEADLINE_S, IS_SLOW, until
+from lib.wire import kafka as wire
 
 OUTAGE_S = 600
 LOAD_PAUSE_S = 0.2
@@ -138,7 +137,7 @@ class S3(Refusals, Case):
         cluster = self.backed_up(store)
         cluster.await_point()
         listing, endpoint = ("backup", "list", store.location["url"]), {"AWS_ENDPOINT_URL": store.proxy.endpoint}
-        self.assertIn(cluster.status()["timeline"], millrace(*listing, env=endpoint | servers.S3_KEYS).stdout)
+        self.assertIn(cluster.status()["timeline"], millrace(*listing, env=endpoint | object_stores.S3_KEYS).stdout)
         self.assertIn("the environment has no keys", millrace(*listing, env=endpoint).stderr)
 
     def test_a_private_ca_is_needed_and_is_enough(self):

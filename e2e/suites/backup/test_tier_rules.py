@@ -6,10 +6,11 @@ import json
 
 import pika
 import yaml
-from brokers import Refused, millrace
-from case import Case
 from confluent_kafka import KafkaError, KafkaException
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic
+from lib.api import Refused
+from lib.case import Case
+from lib.program import millrace
 
 ENABLE, DELETE = "remote.storage.enable", "remote.log.delete.on.disable"
 

@@ -3,13 +3,13 @@
 import shutil
 import uuid
 
-import wire
-from brokers import Refused
-from case import BACKUP
 from confluent_kafka import KafkaError, KafkaException, TopicPartition
 from confluent_kafka.admin import AdminClient
-from tiers import TIERED, VALUE_BYTES, Tiering, Topic, holders, take, value
-from waiting import DEADLINE_S, until
+from lib.api import Refused
+from lib.case import BACKUP
+from lib.tiers import TIERED, VALUE_BYTES, Tiering, Topic, holders, take, value
+from lib.wait import DEADLINE_S, until
+from lib.wire import kafka as wire
 
 # A consumer with these settings holds one answer at a time.
 NO_PREFETCH = {"queued.min.messages": 1, "max.partition.fetch.bytes": VALUE_BYTES, "fetch.queue.backoff.ms": 1}

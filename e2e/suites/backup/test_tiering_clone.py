@@ -2,8 +2,8 @@
 
 import shutil
 
-from tiers import TIERED, Tiering, Topic, holders, value
-from waiting import until
+from lib.tiers import TIERED, Tiering, Topic, holders, value
+from lib.wait import until
 
 
 class Clone(Tiering):

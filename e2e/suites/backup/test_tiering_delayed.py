@@ -3,10 +3,10 @@
 import shutil
 import time
 
-import wire
 from confluent_kafka import Producer
-from tiers import TIERED, Tiering, Topic, value
-from waiting import DEADLINE_S, until
+from lib.tiers import TIERED, Tiering, Topic, value
+from lib.wait import DEADLINE_S, until
+from lib.wire import kafka as wire
 
 LATEST_TIERED = -5
 # Long enough for the loss to come first. The test also holds if it does not.

@@ -3,10 +3,10 @@
 import itertools
 import urllib.request
 
-import wire
-from brokers import Refused
-from tiers import TIERED, VALUE_BYTES, Tiering, Topic, holders, take, value, values
-from waiting import until
+from lib.api import Refused
+from lib.tiers import TIERED, VALUE_BYTES, Tiering, Topic, holders, take, value, values
+from lib.wait import until
+from lib.wire import kafka as wire
 
 VOLUME_MIB = 32
 

@@ -3,10 +3,10 @@
 import itertools
 import time
 
-import wire
 from confluent_kafka import ShareConsumer, TopicPartition
-from tiers import TIERED, Tiering, Topic, numbers, value, values
-from waiting import DEADLINE_S, until
+from lib.tiers import TIERED, Tiering, Topic, numbers, value, values
+from lib.wait import DEADLINE_S, until
+from lib.wire import kafka as wire
 
 MINUTE_MS = 60_000
 

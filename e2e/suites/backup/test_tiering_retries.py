@@ -3,9 +3,9 @@
 import shutil
 import time
 
-import wire
-from tiers import TIERED, Tiering, Topic, value
-from waiting import DEADLINE_S, until
+from lib.tiers import TIERED, Tiering, Topic, value
+from lib.wait import DEADLINE_S, until
+from lib.wire import kafka as wire
 
 NOT_LEADER = 6
 # Longer than the five seconds for which the release 0.3.0 waited for the store.

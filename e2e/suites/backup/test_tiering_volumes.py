@@ -7,11 +7,11 @@ import itertools
 import subprocess
 from pathlib import Path
 
-import proxy
-from case import BACKUP
 from confluent_kafka import Consumer, TopicPartition
-from tiers import VALUE_BYTES, Tiering, numbers, value
-from waiting import DEADLINE_S, until
+from lib.case import BACKUP
+from lib.servers import proxy
+from lib.tiers import VALUE_BYTES, Tiering, numbers, value
+from lib.wait import DEADLINE_S, until
 
 PEERS = Path(__file__).parents[2] / "peers/bin"
 VOLUME_MIB = 40

@@ -5,11 +5,11 @@ import itertools
 import os
 import time
 
-from brokers import Cluster
-from case import BACKUP, Case
 from confluent_kafka import AcknowledgeType, Consumer, ShareConsumer, TopicPartition
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic
-from waiting import DEADLINE_S, until
+from lib.case import BACKUP, Case
+from lib.cluster import Standalone
+from lib.wait import DEADLINE_S, until
 
 FEW_COORDINATORS = {f"{topic}.num.partitions": 2 for topic in ("offsets.topic", "transaction.state.log", "share.coordinator.state.topic")}
 EAGER = {"log.retention.check.interval.ms": 100, "log.cleaner.backoff.ms": 100}
@@ -62,11 +62,11 @@ def transactional(cluster, name):
 
 
 class Topics(Case):
-    def begin(self, size=1, settings=None) -> Cluster:
+    def begin(self, size=1, settings=None) -> Standalone:
         self.store = self.folder()
         return self.backed_up(self.store, size, FEW_COORDINATORS | (settings or {}))
 
-    def again(self, cluster, size=1, settings=None) -> Cluster:
+    def again(self, cluster, size=1, settings=None) -> Standalone:
         """The restored copy of `cluster` as it is now."""
         point = cluster.await_point()
         cluster.kill()
