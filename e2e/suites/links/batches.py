@@ -3,11 +3,10 @@
 import contextlib
 import struct
 from collections.abc import Iterator
-from types import SimpleNamespace
 from typing import Any
 
-import wire
-from waiting import until
+from lib.wait import until
+from lib.wire import kafka as wire
 
 # Earlier versions do not give out batches with zstd.
 FETCH_VERSION = 10
@@ -41,7 +40,7 @@ def ask_leader(server: Any, key: int, version: int, body: bytes, error_at: int) 
     def ask() -> bytes | None:
         for address in server.kafka["bootstrap.servers"].split(","):
             with contextlib.suppress(OSError):
-                answer: bytes = wire.call(SimpleNamespace(ports={"KAFKA": int(address.split(":")[1])}), key, version, body)
+                answer: bytes = wire.call(int(address.split(":")[1]), key, version, body)
                 if answer[error_at : error_at + 2] == b"\0\0":
                     return answer[error_at + 2 :]
         return None

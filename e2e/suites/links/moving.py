@@ -3,9 +3,9 @@
 import contextlib
 from typing import Any
 
-from confluent_kafka import Consumer, ConsumerGroupTopicPartitions, TopicPartition
+from confluent_kafka import Consumer, TopicPartition
 from confluent_kafka.admin import AdminClient
-from waiting import DEADLINE_S, until
+from lib.wait import DEADLINE_S, until
 
 
 def member(side: Any, group: str, topic: str, protocol: str = "classic") -> Any:
@@ -30,13 +30,6 @@ def commit(side: Any, group: str, topic: str, offset: int) -> None:
     """Commits on partition 0, without a member."""
     with contextlib.closing(Consumer(side.kafka | {"group.id": group})) as consumer:
         consumer.commit(offsets=[TopicPartition(topic, 0, offset)], asynchronous=False)
-
-
-def committed(side: Any, group: str) -> dict[tuple[str, int], int]:
-    """Asks for all offsets of the group, which starts no copy of them."""
-    admin = AdminClient(side.kafka)
-    listed = admin.list_consumer_group_offsets([ConsumerGroupTopicPartitions(group)])[group].result(DEADLINE_S)
-    return {(of.topic, of.partition): of.offset for of in listed.topic_partitions}
 
 
 def numbered(first: int, end: int) -> list[bytes]:

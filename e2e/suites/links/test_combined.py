@@ -6,22 +6,21 @@ import signal
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
-from brokers import Refused
 from confluent_kafka.admin import AdminClient
-from link_case import ALLOW, Link, LinkCase, kafka_spec
+from lib.api import Refused
+from lib.case import BACKUP
+from lib.links import ALLOW, Link, kafka_spec
+from lib.shovelling import QUORUM, Side
+from lib.tiers import PROMPT
+from lib.wait import DEADLINE_S, until
+from link_case import LinkCase
 from moving import await_stop, numbered, reasons
-from shovelling import QUORUM, Side
-from test_tiering_secured import SecuredCluster
-from waiting import DEADLINE_S, until
 
 
 class Secured(LinkCase):
     def setUp(self):
         self.source = self.target()
-        self.main = SecuredCluster(self.folder().settings("millrace.object.store.") | ALLOW)
-        self.addCleanup(self.main.close)
-        self.addCleanup(self.show_after_failure, self.main)
-        self.main.start()
+        self.main = self.secured(self.folder().settings("millrace.object.store.") | ALLOW | PROMPT | BACKUP)
         self.main.add_user("app", ["orders"])
         self.source.topic("orders", 3)
 

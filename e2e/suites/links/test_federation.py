@@ -1,10 +1,11 @@
 """Federated exchanges and queues. `Quick` needs only Millrace, with a virtual host for each site."""
 
 import pika
-from brokers import Refused
+from lib.api import Refused
+from lib.shovelling import Side
+from lib.wait import until
 from link_case import LinkCase
-from shovelling import Side, definitions, numbered
-from waiting import until
+from messages import definitions, numbered
 
 PLUGINS = ["rabbitmq_federation", "rabbitmq_federation_management"]
 TOPIC = {"type": "topic", "durable": True}

@@ -7,8 +7,9 @@ import threading
 
 import batches
 from confluent_kafka import KafkaException
-from link_case import Link, LinkCase, kafka_spec
-from waiting import DEADLINE_S, IS_SLOW, until
+from lib.links import Link, kafka_spec
+from lib.wait import DEADLINE_S, IS_SLOW, until
+from link_case import LinkCase
 
 KILLS = 100 if IS_SLOW else 4
 CODECS = ("none", "gzip", "snappy", "lz4", "zstd")

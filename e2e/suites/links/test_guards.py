@@ -8,10 +8,12 @@ import shutil
 import socket
 import threading
 
-from brokers import Refused, millrace
-from case import BACKUP
-from link_case import ALLOW, Link, LinkCase, kafka_spec
-from waiting import until
+from lib.api import Refused
+from lib.case import BACKUP
+from lib.links import ALLOW, Link, kafka_spec
+from lib.program import millrace
+from lib.wait import until
+from link_case import LinkCase
 
 PASSWORD = "correct-horse-battery-staple"
 LOGIN = {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "PLAIN", "username": "link", "password": PASSWORD}

@@ -9,11 +9,24 @@ from pathlib import Path
 from typing import Any, ClassVar
 
 from confluent_kafka import KafkaException
-from confluent_kafka.admin import AclBinding, AclBindingFilter, AclOperation, AclPermissionType, AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewPartitions, ResourcePatternType, ResourceType
-from link_case import Link, LinkCase, kafka_spec
-from moving import await_assignment, await_finding, await_stop, await_values, commit, committed, member, next_record, numbered, reasons
-from sources import Kafka
-from waiting import DEADLINE_S, until
+from confluent_kafka.admin import (
+    AclBinding,
+    AclBindingFilter,
+    AclOperation,
+    AclPermissionType,
+    AdminClient,
+    AlterConfigOpType,
+    ConfigEntry,
+    ConfigResource,
+    NewPartitions,
+    ResourcePatternType,
+    ResourceType,
+)
+from lib.links import Link, committed, kafka_spec
+from lib.servers.peers import Kafka
+from lib.wait import DEADLINE_S, until
+from link_case import LinkCase
+from moving import await_assignment, await_finding, await_stop, await_values, commit, member, next_record, numbered, reasons
 
 sys.path.append(str(Path(__file__).resolve().parents[2] / "docs"))
 import pages

@@ -9,9 +9,11 @@ import urllib.parse
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
-from link_case import Link, LinkCase
-from sources import Kafka
-from waiting import free_port, until
+from lib.links import Link
+from lib.ports import free_port
+from lib.servers.peers import Kafka
+from lib.wait import until
+from link_case import LinkCase
 
 PASSWORD, CLIENT_SECRET = "pw-of ann=1", "secret-of-the-client"
 SECURITY = "org.apache.kafka.common.security"

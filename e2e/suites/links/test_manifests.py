@@ -2,20 +2,18 @@
 
 import json
 import os
-import sys
 import tempfile
 from pathlib import Path
 from typing import Any
 
 import yaml
-from brokers import millrace
+from lib import cluster as local_mode
+from lib.manifests import resource
+from lib.ports import free_offset
+from lib.program import millrace
+from lib.wait import until
 from link_case import LinkCase
 from moving import numbered
-from test_local import free_offset, resource
-from waiting import until
-
-sys.path.append(str(Path(__file__).resolve().parents[2] / "lib"))
-import cluster as local_mode
 
 
 def manifests(bootstrap: str, allow: str = "127.0.0.1", kafka: Any = None, **spec: Any) -> list[Any]:
@@ -40,7 +38,7 @@ class Manifests(LinkCase):
             source.produce(topic, numbered(0, 10))
         secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "old"}}
         secret["stringData"] = {"security.protocol": "PLAINTEXT", "registry.username": "me", "registry.password": "hunter2"}
-        data, offset = Path(self.enterContext(tempfile.TemporaryDirectory())) / "data", free_offset()
+        data, offset = Path(self.enterContext(tempfile.TemporaryDirectory())) / "data", self.enterContext(free_offset())
 
         def states_with(expected: dict[str, str], **spec: Any) -> None:
             path = self.write([*manifests(source.kafka["bootstrap.servers"], kafka={"secretName": "old"}, **spec), secret])

@@ -7,12 +7,13 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
-from brokers import Refused
 from confluent_kafka import Consumer, KafkaError, TopicPartition
 from confluent_kafka.admin import AclBinding, AclOperation, AclPermissionType, AdminClient, ResourcePatternType, ResourceType
-from link_case import Link, LinkCase, kafka_spec
-from moving import await_finding, await_stop, await_values, commit, committed, member, next_record, numbered, reasons
-from waiting import DEADLINE_S, until
+from lib.api import Refused
+from lib.links import Link, committed, kafka_spec
+from lib.wait import DEADLINE_S, until
+from link_case import LinkCase
+from moving import await_finding, await_stop, await_values, commit, member, next_record, numbered, reasons
 
 
 def record(name: str, *fields: tuple[str, str]) -> str:

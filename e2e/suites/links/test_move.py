@@ -11,9 +11,10 @@ from pathlib import Path
 
 import kafka
 from confluent_kafka import Consumer, Producer
-from link_case import Link, LinkCase, kafka_spec
-from sources import QUICK_JVM, kafka_java, output
-from waiting import DEADLINE_S, IS_SLOW, until
+from lib.links import Link, kafka_spec
+from lib.servers.peers import QUICK_JVM, kafka_java, output
+from lib.wait import DEADLINE_S, IS_SLOW, until
+from link_case import LinkCase
 
 HERE = Path(__file__).resolve().parent
 FLIGHTS = HERE.parents[1] / "examples/flights"

@@ -2,10 +2,12 @@
 
 from batches import await_copy, seen, stored
 from confluent_kafka.admin import NewTopic
-from link_case import Link, LinkCase, kafka_spec
-from moving import await_stop, await_values, commit, committed, numbered
-from sources import PEERS, QUICK_JVM, Kafka, kafka_java, output
-from waiting import DEADLINE_S, free_port, until
+from lib.links import Link, committed, kafka_spec
+from lib.ports import free_port
+from lib.servers.peers import PEERS, QUICK_JVM, Kafka, kafka_java, output
+from lib.wait import DEADLINE_S, until
+from link_case import LinkCase
+from moving import await_stop, await_values, commit, numbered
 
 
 class OldestKafka(Kafka):

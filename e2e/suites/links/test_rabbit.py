@@ -14,12 +14,14 @@ from pathlib import Path
 from typing import Any
 
 import pika
-from brokers import Refused, millrace
-from link_case import ALLOW, Link, LinkCase
+from lib.api import Refused
+from lib.links import ALLOW, Link
+from lib.program import millrace
+from lib.servers.peers import Rabbit
+from lib.shovelling import Side
+from lib.wait import DEADLINE_S, IS_SLOW, until
+from link_case import LinkCase
 from moving import await_finding, numbered, reasons
-from shovelling import Side
-from sources import Rabbit
-from waiting import DEADLINE_S, IS_SLOW, until
 
 sys.path.append(str(Path(__file__).resolve().parents[2] / "docs"))
 import pages

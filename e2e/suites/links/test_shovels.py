@@ -6,11 +6,14 @@ import sys
 from urllib.parse import quote
 
 import pika
-from brokers import Refused
-from case import BACKUP
-from link_case import ALLOW, LinkCase
-from shovelling import PASSWORD, QUORUM, Side, definitions, numbered
-from waiting import IS_SLOW, free_port, until
+from lib.api import Refused
+from lib.case import BACKUP
+from lib.links import ALLOW
+from lib.ports import free_port
+from lib.shovelling import PASSWORD, QUORUM, Side
+from lib.wait import IS_SLOW, until
+from link_case import LinkCase
+from messages import definitions, numbered
 
 SMALL = {"x-max-length": 10, "x-overflow": "reject-publish"}
 

@@ -5,14 +5,15 @@ import time
 
 import batches
 import old_kafka
-import wire
 from batches import await_copy, seen, span, stored
 from confluent_kafka import TopicPartition
-from link_case import ALLOW, Link, LinkCase, kafka_spec
+from lib.links import ALLOW, Link, kafka_spec
+from lib.servers.peers import Kafka
+from lib.tiers import PROMPT, TIERED, Topic, numbers, value, values
+from lib.wait import DEADLINE_S, until
+from lib.wire import kafka as wire
+from link_case import LinkCase
 from old_kafka import Log, OldKafka
-from sources import Kafka
-from tiers import PROMPT, TIERED, Topic, numbers, value, values
-from waiting import DEADLINE_S, until
 
 TRANSACTIONAL, HELD = 0x10, 0x4000
 FAR = 5_000_000_000

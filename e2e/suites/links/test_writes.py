@@ -4,9 +4,10 @@ from concurrent.futures import ThreadPoolExecutor
 
 from confluent_kafka import KafkaError, KafkaException, TopicPartition
 from confluent_kafka.admin import AdminClient, NewPartitions
-from link_case import Link, LinkCase, kafka_spec
-from raw_producer import RawProducer
-from waiting import DEADLINE_S, until
+from lib.links import Link, kafka_spec
+from lib.wait import DEADLINE_S, until
+from lib.wire.raw_producer import RawProducer
+from link_case import LinkCase
 
 RETRIABLE = (KafkaError.NOT_ENOUGH_REPLICAS, KafkaError.REQUEST_TIMED_OUT, KafkaError.NOT_LEADER_FOR_PARTITION)
 
