@@ -10,11 +10,11 @@ import tempfile
 import unittest
 from pathlib import Path
 
-import cluster
 import fastavro
-from cluster import framed, register, topic
+import shop
 from google.protobuf.message import DecodeError
 from grpc_tools import protoc
+from shop import framed, register, topic
 
 MUTANTS = 3000
 AVRO = {
@@ -43,6 +43,10 @@ EXCUSED = [
 ]
 
 
+def setUpModule():
+    shop.start()
+
+
 def mutants(draw, payloads):
     for _ in range(MUTANTS):
         payload = bytearray(draw.choice(payloads))
@@ -53,7 +57,7 @@ def mutants(draw, payloads):
 
 def verdicts(name, values):
     """The brokers' reason for each value, or None. Each value is a batch of its own."""
-    return cluster.refusals(name, ({"value": value} for value in values))
+    return shop.refusals(name, ({"value": value} for value in values))
 
 
 class Decoders(unittest.TestCase):
@@ -112,7 +116,7 @@ class Decoders(unittest.TestCase):
             "draft7": "http://json-schema.org/draft-07/schema#",
             "draft2020-12": "https://json-schema.org/draft/2020-12/schema",
         }
-        cluster.http("PUT", f"{cluster.REGISTRY}/config/suite-value", {"compatibility": "NONE"})
+        shop.http("PUT", f"{shop.REGISTRY}/config/suite-value", {"compatibility": "NONE"})
         cases, refused = [], []
         for draft, uri in drafts.items():
             for file in sorted(Path(os.environ["JSON_SUITE"], draft).glob("*.json")):
@@ -122,7 +126,7 @@ class Decoders(unittest.TestCase):
                     if "$dynamicRef" in json.dumps(schema):
                         continue
                     body = {"schemaType": "JSON", "schema": json.dumps(schema)}
-                    status, answer = cluster.http("POST", f"{cluster.REGISTRY}/subjects/suite-value/versions", body)
+                    status, answer = shop.http("POST", f"{shop.REGISTRY}/subjects/suite-value/versions", body)
                     if status != 200:
                         refused.append((schema, answer))
                         continue

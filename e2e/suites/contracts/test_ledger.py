@@ -2,7 +2,6 @@
 
 import collections
 import json
-import os
 import subprocess
 import sys
 import threading
@@ -10,14 +9,14 @@ import unittest
 import urllib.error
 import urllib.request
 
-import cluster
 import pika
+import shop
 from cloudevents.core.bindings import kafka as binding
 from cloudevents.core.formats.json import JSONFormat
 from cloudevents.core.v1.event import CloudEvent
-from cluster import SOURCE, Refused, admin, await_ledger, envelope, ledger, millrace, produce, producer, quorum_queue, read, topic
 from confluent_kafka import Consumer, KafkaException, TopicPartition
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource
+from shop import SOURCE, Refused, admin, await_ledger, envelope, ledger, millrace, produce, producer, quorum_queue, read, topic
 
 SET = AlterConfigOpType.SET
 RECORDED, SUPPRESSED, UPDATE = "effect-recorded", "duplicate-or-replay-suppressed", "contract-update-required"
@@ -25,8 +24,9 @@ FORMS = ["plain", "structured", "binary"]
 
 
 def setUpModule():
+    shop.start()
     versions = [{"title": f"v{version}", "type": "object", "required": ["orderId", "status"]} for version in (1, 2, 3)]
-    cluster.register("orders", "JSON", *map(json.dumps, versions))
+    shop.register("orders", "JSON", *map(json.dumps, versions))
 
 
 def contract(name, consumers, **fields):
@@ -50,7 +50,7 @@ def publish(channel, queue, sent):
 
 
 def take(channel, queue):
-    method, properties, body = cluster.until(f"a message of {queue}", lambda: (got := channel.basic_get(queue))[0] and got)
+    method, properties, body = shop.until(f"a message of {queue}", lambda: (got := channel.basic_get(queue))[0] and got)
     return method.delivery_tag, properties.headers or {}, body
 
 
@@ -66,12 +66,12 @@ def replay(consumer, *words):
 
 def management(path, body=None):
     headers = {"Authorization": "Basic Z3Vlc3Q6Z3Vlc3Q=", "Content-Type": "application/json"}
-    request = urllib.request.Request(f"{os.environ['MANAGEMENT']}/api/{path}", body and json.dumps(body).encode(), headers)
+    request = urllib.request.Request(f"{shop.MANAGEMENT}/api/{path}", body and json.dumps(body).encode(), headers)
     return json.load(urllib.request.urlopen(request))
 
 
 def call(consumer, verb, **body):
-    return cluster.http("POST", f"{cluster.REGISTRY}/ledger/v1/{consumer}/{verb}", body)
+    return shop.http("POST", f"{shop.REGISTRY}/ledger/v1/{consumer}/{verb}", body)
 
 
 class Envelopes(unittest.TestCase):
@@ -95,7 +95,7 @@ class Envelopes(unittest.TestCase):
             (record("a", 9), "unknown-schema-version"),
             (record("a", data={"schemaVersion": 1}), "invalid-payload"),
         ]
-        for text, (_, reason) in zip(cluster.refusals(name, [sent for sent, _ in cases]), cases, strict=True):
+        for text, (_, reason) in zip(shop.refusals(name, [sent for sent, _ in cases]), cases, strict=True):
             self.assertIn(f"{reason}:", text or "accepted")
         self.assertEqual(produce(client, name, [record("a", 3, form) for form in FORMS]), [None] * 3)
 
@@ -116,7 +116,7 @@ class ThreeOutcomes(unittest.TestCase):
         await_ledger(consumer, receipts=1, pending=0, refused=1)
         lines = sorted((line["outcome"], line["id"], line["inputSchemaVersion"], line["resultVersion"]) for line in journal(consumer, 3))
         self.assertEqual(lines, [(UPDATE, "evt-105", 3, 1), (SUPPRESSED, "evt-104", 1, 1), (RECORDED, "evt-104", 1, 1)])
-        channel = cluster.channel()
+        channel = shop.channel()
         _, headers, body = take(channel, f"{consumer}.refused")
         channel.close()
         self.assertEqual((headers["millrace-outcome"], json.loads(body)), (UPDATE, json.loads(sent[2]["value"])))
@@ -133,7 +133,7 @@ class ThreeOutcomes(unittest.TestCase):
 
     def test_by_queue(self):
         for form in FORMS:
-            name, channel, sent = quorum_queue(f"queue-{form}"), cluster.channel(1), self.events(form)
+            name, channel, sent = quorum_queue(f"queue-{form}"), shop.channel(1), self.events(form)
             entry = {"name": name, "queue": name}
             self.assertEqual(contract(name, [entry])["object"]["behind"], [f"{name}@1"])
             for one in sent:
@@ -158,12 +158,12 @@ class ThreeOutcomes(unittest.TestCase):
             produce(producer(), f"from-{form}", sent)
             read(name, 1)
             await_ledger(f"{name}@1", receipts=0, pending=1)
-            cluster.commit(name, name, [1])
+            shop.commit(name, name, [1])
             self.assert_three_outcomes(f"{name}@1", sent)
             self.assert_replayed_once(name, entry)
             parts = [[(one.key(), one.value(), one.headers(), one.timestamp()) for one in read(*place)] for place in [(name, 2), (f"from-{form}", 3)]]
             self.assertEqual(parts[0], parts[1][::2])
-            cluster.commit(name, name, [2])
+            shop.commit(name, name, [2])
             await_ledger(f"{name}@1", receipts=2, pending=0)
             self.assertEqual(replay(f"{name}@1", "--from", "1h"), {SUPPRESSED: 3})
             self.assertTrue(produce(producer(), name, sent[:1])[0], "no client writes to an inbox")
@@ -184,14 +184,14 @@ class ThreeOutcomes(unittest.TestCase):
             contract(name, [{"name": name, "accepts": [3]}])
             self.assertEqual(call(consumer, "claim", event=events[2], token="d")[0], 201)
             self.assertEqual(call(consumer, "release", source=SOURCE, id="evt-105", token="d")[0], 204)
-            self.assertEqual(cluster.http("GET", f"{cluster.REGISTRY}/ledger/v1/{consumer}/receipt?source={SOURCE}&id=evt-105")[0], 404)
+            self.assertEqual(shop.http("GET", f"{shop.REGISTRY}/ledger/v1/{consumer}/receipt?source={SOURCE}&id=evt-105")[0], 404)
 
 
 class Rules(unittest.TestCase):
     def consumer(self, name, **entry):
         """The contract comes before the queue."""
         contract(name, [{"name": name, "queue": name} | entry])
-        return f"{name}@1", cluster.channel(2), quorum_queue(name)
+        return f"{name}@1", shop.channel(2), quorum_queue(name)
 
     def test_refusals_keep_input_and_reason(self):
         consumer, channel, queue = self.consumer("strict", refuse_renamed=True)
@@ -200,7 +200,7 @@ class Rules(unittest.TestCase):
         kept = [take(channel, f"{consumer}.refused")[1]["millrace-reason"] for _ in range(3)]
         self.assertEqual(kept, ["identity-conflict", "replay-under-new-id", "malformed-envelope"])
         channel.close()
-        publish(cluster.channel(), queue, record("c", 3, subject="order-7"))
+        publish(shop.channel(), queue, record("c", 3, subject="order-7"))
         self.assertEqual(replay(consumer, "--refused", "--drop-rejected"), {"rejected": 3, UPDATE: 1})
         await_ledger(consumer, refused=1)
         with self.assertRaisesRegex(Refused, "422.*replay-changes-identity"):
@@ -229,7 +229,7 @@ class Rules(unittest.TestCase):
         ]
         for attempt, text in attempts:
             with self.assertRaisesRegex(pika.exceptions.ChannelClosedByBroker, f"406.*{text}"):
-                attempt(cluster.channel())
+                attempt(shop.channel())
         with self.assertRaisesRegex(Refused, "raise resultVersion"):
             self.consumer("guarded", external=True)
         with self.assertRaisesRegex(Refused, "belongs to a ledger"):
@@ -238,7 +238,7 @@ class Rules(unittest.TestCase):
         with self.assertRaisesRegex(urllib.error.HTTPError, "400"):
             management(f"queues/%2F/{queue}/get", {"count": 1, "ackmode": "ack_requeue_true", "encoding": "auto"})
         journal_topic = ConfigResource("topic", "ledger.guarded.1", incremental_configs=[ConfigEntry("cleanup.policy", "compact", incremental_operation=SET)])
-        client = AdminClient({"bootstrap.servers": cluster.KAFKA})
+        client = AdminClient({"bootstrap.servers": shop.KAFKA})
         with self.assertRaisesRegex(KafkaException, "belongs to a ledger"):
             client.incremental_alter_configs([journal_topic])[journal_topic].result()
         queues = [one["name"] for one in management("definitions")["queues"]]
@@ -248,7 +248,7 @@ class Rules(unittest.TestCase):
 
     def test_a_version_that_drops_a_field_that_is_read_gives_a_warning(self):
         fields = [["id"], ["id", "status"], ["id", "state"]]
-        cluster.register("renaming", "JSON", *(json.dumps({"type": "object", "properties": {name: {} for name in names}}) for names in fields))
+        shop.register("renaming", "JSON", *(json.dumps({"type": "object", "properties": {name: {} for name in names}}) for names in fields))
         for accepts, warnings in [([1, 2], []), ([3, 1, 2, 4], ["renaming@1 reads 'status', which version 2 has and version 3 lacks"])]:
             consumers = [{"name": "renaming", "accepts": accepts, "reads": ["id", "status"]}]
             self.assertEqual(contract("renaming", consumers, subject="renaming")["object"]["warnings"], warnings)
@@ -272,14 +272,14 @@ class Rules(unittest.TestCase):
         name = topic("bounded")
         contract(name, [{"name": name, "queue": quorum_queue(name, source_topic=name), "receipts_max": 2}])
         produce(producer(), name, map(record, "abc"))
-        channel = cluster.channel()
+        channel = shop.channel()
         for _ in range(3):
             channel.basic_ack(take(channel, name)[0])
         journal("bounded@1", 3)
         known = [millrace("ledger", "show", "bounded@1", "--source", SOURCE, "--id", one).returncode == 0 for one in "abc"]
         self.assertEqual(known, [False, True, True])
         self.assertIn("effects could be repeated", millrace("ledger", "replay", "bounded@1", "--from", "1h").stderr)
-        self.assertRegex(cluster.metrics(), r'millrace_ledger_horizon_seconds{consumer="bounded@1"} \d{1,3}\n')
+        self.assertRegex(shop.metrics(), r'millrace_ledger_horizon_seconds{consumer="bounded@1"} \d{1,3}\n')
 
 
 class Inboxes(unittest.TestCase):
@@ -291,12 +291,12 @@ class Inboxes(unittest.TestCase):
         read("old.inbox", 3)
         self.assertEqual(admin("GET", "topics/old.inbox")["configs"]["retention.ms"], "-1")
         contract(name, [entry], types=["another"])
-        with Consumer({"bootstrap.servers": cluster.KAFKA, "group.id": name, "enable.auto.commit": False, "group.protocol": "consumer"}) as consumer:
+        with Consumer({"bootstrap.servers": shop.KAFKA, "group.id": name, "enable.auto.commit": False, "group.protocol": "consumer"}) as consumer:
             consumer.subscribe(["old.inbox"])
-            first = consumer.poll(cluster.DEADLINE_S)
+            first = consumer.poll(shop.DEADLINE_S)
             self.assertEqual(first.offset(), 0)
             consumer.commit(first, asynchronous=False)
-            cluster.until("the trim", lambda: consumer.get_watermark_offsets(TopicPartition("old.inbox", 0)) == (1, 3))
+            shop.until("the trim", lambda: consumer.get_watermark_offsets(TopicPartition("old.inbox", 0)) == (1, 3))
         await_ledger("old@1", receipts=1, pending=2)
         self.assertEqual(journal("old@1", 1)[0]["inputSchemaVersion"], 1, "the receipt is of the event as it was admitted")
 
@@ -308,7 +308,7 @@ class Member:
         self.name, self.inbox = topic(name), f"{name}.events"
         contract(name, [{"name": name, "group": {"id": name, "from": name, "inbox": self.inbox}}])
         self.declare(topics, **policy)
-        self.consumer = Consumer({"bootstrap.servers": cluster.KAFKA, "group.id": name, "enable.auto.commit": False, "auto.offset.reset": "earliest"})
+        self.consumer = Consumer({"bootstrap.servers": shop.KAFKA, "group.id": name, "enable.auto.commit": False, "auto.offset.reset": "earliest"})
         self.consumer.subscribe([f"{name}.inbox"] + ([] if policy.get("ordered") else [self.inbox]))
 
     def declare(self, topics, **policy):
@@ -322,7 +322,7 @@ class Member:
         """Handles that many deliveries, and returns their ids."""
         seen = ""
         for _ in range(count):
-            one = cluster.until("a record", lambda: (got := self.consumer.poll(1)) is not None and not got.error() and [got])[0]
+            one = shop.until("a record", lambda: (got := self.consumer.poll(1)) is not None and not got.error() and [got])[0]
             seen += json.loads(one.value())["id"]
             if seen[-1] in failing:
                 headers = [*(one.headers() or []), ("millrace-source", f"{one.topic()}:{one.partition()}:{one.offset()}")]
@@ -375,8 +375,8 @@ class Retries(unittest.TestCase):
         await_ledger("twice@1", pending=1)
         self.assertEqual(millrace("dlq", "replay", "twice.dlq", "--key", "a").returncode, 0)
         member.handle(1, failing="a")
-        cluster.until("the second dead letter", lambda: admin("GET", "groups/twice/failures")["counts"]["dead_letters"]["records"] == 1)
-        cluster.until("the end of the report", lambda: admin("GET", "groups/twice/failures")["counts"]["reports"] == 0)
+        shop.until("the second dead letter", lambda: admin("GET", "groups/twice/failures")["counts"]["dead_letters"]["records"] == 1)
+        shop.until("the end of the report", lambda: admin("GET", "groups/twice/failures")["counts"]["reports"] == 0)
         member.send("a")
         self.assertEqual(member.outcomes(2), [("a", "duplicate-or-replay-suppressed"), ("a", "rejected")])
 
@@ -450,7 +450,7 @@ class Retries(unittest.TestCase):
         member = self.member("trimmed", ["trimmed"], tiers_ms=[3_600_000])
         member.send("a")
         member.handle(1, failing="a")
-        cluster.until("the retry", lambda: admin("GET", "groups/trimmed/failures")["counts"]["retries"] == 1)
+        shop.until("the retry", lambda: admin("GET", "groups/trimmed/failures")["counts"]["retries"] == 1)
         admin("DELETE", "topics/trimmed.retry.1h")
         admin("POST", "ledgers/trimmed@1/resolve", {"source": SOURCE, "id": "a", "happened": False})
         member.send("a")
@@ -470,7 +470,7 @@ class Retries(unittest.TestCase):
         await_ledger("doubled@1", pending=1)
         produce(producer(), "doubled.failed", [{"key": report.key(), "value": report.value(), "headers": report.headers()}])
         member.handle(1, failing="a")
-        cluster.until("the end of the reports", lambda: admin("GET", "groups/doubled/failures")["counts"]["reports"] == 0)
+        shop.until("the end of the reports", lambda: admin("GET", "groups/doubled/failures")["counts"]["reports"] == 0)
         member.send("a")
         self.assertEqual(member.outcomes(2), [("a", SUPPRESSED), ("a", "rejected")])
 
@@ -479,7 +479,7 @@ class Retries(unittest.TestCase):
         member.send("a")
         member.handle(1)
         await_ledger("idle@1", receipts=1)
-        cluster.until("the commit on the source", lambda: member.consumer.committed([TopicPartition("idle.events", 0)])[0].offset == 1)
+        shop.until("the commit on the source", lambda: member.consumer.committed([TopicPartition("idle.events", 0)])[0].offset == 1)
         member.declare([], ordered=True)
         member.send("b")
         read("idle.events", 2)
@@ -487,10 +487,10 @@ class Retries(unittest.TestCase):
         self.assertEqual(member.handle(1), "b")
 
     def test_a_contract_loses_a_target_after_its_subject_is_gone(self):
-        cluster.register("gone", "JSON", "{}")
+        shop.register("gone", "JSON", "{}")
         admin("PUT", "contracts/gone", {"subject": "gone", "topics": ["gone.a", "gone.b"]})
         for suffix in "", "?permanent=true":
-            self.assertEqual(cluster.http("DELETE", f"{cluster.REGISTRY}/subjects/gone{suffix}")[0], 200)
+            self.assertEqual(shop.http("DELETE", f"{shop.REGISTRY}/subjects/gone{suffix}")[0], 200)
         admin("PUT", "contracts/gone", {"subject": "gone", "topics": ["gone.a"]})
         with self.assertRaisesRegex(Refused, "subject"):
             admin("PUT", "contracts/gone", {"subject": "gone", "topics": ["gone.c"]})
@@ -500,7 +500,7 @@ class Retries(unittest.TestCase):
         member.send("a")
         member.handle(1, failing="a")
         read("leaving.inbox", 1)
-        cluster.until("the end of the report", lambda: admin("GET", "groups/leaving/failures")["counts"]["reports"] == 0)
+        shop.until("the end of the report", lambda: admin("GET", "groups/leaving/failures")["counts"]["reports"] == 0)
         for path in "groups/leaving/failures", "groups/leaving/failures?delete_topics=true":
             with self.assertRaisesRegex(Refused, "1 records wait for a retry"):
                 admin("DELETE", path)
@@ -521,7 +521,7 @@ class Retries(unittest.TestCase):
         self.assertEqual(member.handle(3, failing="ab"), "abc")
         await_ledger("parking@1", receipts=1, pending=2)
         for verb, key in [("skip", "a"), ("release", "b")]:
-            cluster.until(verb, lambda verb=verb, key=key: millrace("group", verb, "parking", "--key", key).returncode == 0)
+            shop.until(verb, lambda verb=verb, key=key: millrace("group", verb, "parking", "--key", key).returncode == 0)
         self.assertEqual(member.handle(1), "b")
         await_ledger("parking@1", receipts=2, pending=0)
         self.assertEqual(member.outcomes(3), [("a", "rejected"), ("b", RECORDED), ("c", RECORDED)])
@@ -537,11 +537,11 @@ class External(unittest.TestCase):
             call("results@1", "confirm", source=SOURCE, id=event_id, token="t", **({"result": result} if result else {}))
             self.assertEqual(call("results@1", "claim", event=envelope(event_id), token="u")[1]["receipt"].get("result"), result)
         journal("results@1", 4)
-        receipt = cluster.http("GET", f"{cluster.REGISTRY}/ledger/v1/results@1/receipt?source={SOURCE}&id=a")
+        receipt = shop.http("GET", f"{shop.REGISTRY}/ledger/v1/results@1/receipt?source={SOURCE}&id=a")
         self.assertEqual(receipt[1]["result"], {"mail": 7})
 
     def test_a_new_ledger_loses_no_earlier_message_and_records_its_ack(self):
-        queue, channel = quorum_queue("later"), cluster.channel()
+        queue, channel = quorum_queue("later"), shop.channel()
         publish(channel, queue, record("before-any"))
         contract(queue, [{"name": queue, "queue": queue}])
         for event_id in ["unanswered", "acked"]:
@@ -553,12 +553,12 @@ class External(unittest.TestCase):
         self.assertEqual([effect["id"] for effect in status["uncertain_effects"]], ["unanswered"])
 
     def test_a_deleted_queue_leaves_its_deliveries_uncertain(self):
-        queue, channel = quorum_queue("deleted"), cluster.channel()
+        queue, channel = quorum_queue("deleted"), shop.channel()
         contract(queue, [{"name": queue, "queue": queue, "external": True}])
         for event_id in "ab":
             publish(channel, queue, record(event_id))
         take(channel, queue)
-        cluster.channel().queue_delete(queue)
+        shop.channel().queue_delete(queue)
         await_ledger("deleted@1", uncertain=1, pending=0, refused=1)
 
     def test_a_renewal_with_other_content_leaks_no_key(self):
@@ -568,11 +568,11 @@ class External(unittest.TestCase):
         self.assertEqual(call("renewed@1", "claim", event=envelope("a", occurredAt="1"), token="u")[0], 201)
 
     def test_a_consumer_that_dies_before_its_ack_leaves_the_effect_uncertain(self):
-        queue, channel = quorum_queue("mail"), cluster.channel()
+        queue, channel = quorum_queue("mail"), shop.channel()
         contract("mail", [{"name": "mail", "queue": queue, "external": True}])
         for event_id in "ab":
             publish(channel, queue, record(event_id))
-        program = "import cluster, os; c = cluster.channel(1); [print(c.basic_get('mail')[1].headers, flush=True) for _ in 'ab']; os.kill(os.getpid(), 9)"
+        program = f"import lib.clients, os; c = lib.clients.confirming({shop.local.brokers[1].ports['AMQP']}); [print(c.basic_get('mail')[1].headers, flush=True) for _ in 'ab']; os.kill(os.getpid(), 9)"
         seen = subprocess.run([sys.executable, "-B", "-c", program], capture_output=True, text=True, check=False).stdout
         status = await_ledger("mail@1", uncertain=2, pending=0, refused=2)
         self.assertEqual(sorted(effect["id"] for effect in status["uncertain_effects"]), ["a", "b"])
@@ -616,18 +616,18 @@ class Faults(unittest.TestCase):
 
         for part in range(4):
             sending = threading.Thread(target=send, args=[part])
-            before = cluster.until("the ledger", lambda: ledger("many@1"))["pending"]
+            before = shop.until("the ledger", lambda: ledger("many@1"))["pending"]
             sending.start()
             if part < 3:
-                cluster.until("events under way", lambda before=before: ledger("many@1")["pending"] > before + 1000)
-                cluster.kill(part)
+                shop.until("events under way", lambda before=before: ledger("many@1")["pending"] > before + 1000)
+                shop.kill(part)
             sending.join()
         self.assertEqual(failures, [])
         inbox = read("many.inbox", count, 3)
         self.assertEqual(sorted(int(one.key()) for one in inbox), list(range(count)))
         ends = collections.Counter(one.partition() for one in inbox)
-        cluster.commit(name, "many.inbox", [ends[partition] for partition in range(3)])
+        shop.commit(name, "many.inbox", [ends[partition] for partition in range(3)])
         await_ledger("many@1", receipts=count, pending=0)
         lines = journal("many@1", count + count // 10)
         self.assertEqual(sorted(int(line["id"]) for line in lines if line["outcome"] == RECORDED), list(range(count)))
-        cluster.await_equal_members()
+        shop.await_equal_members()

@@ -7,27 +7,30 @@ import json
 import os
 import re
 import shutil
-import signal
 import subprocess
 import time
 import unittest
 from pathlib import Path
 
-import cluster
-from cluster import admin, await_ledger
+import shop
+from shop import admin, await_ledger
 
 RECEIPTS = int(os.environ.get("RECEIPTS", "10000000"))
 PART = RECEIPTS // 10
 ABENCH = Path(__file__).parents[2] / "peers/bin/abench"
 
 
+def setUpModule():
+    shop.start()
+
+
 def abench(mode, part):
     flags = f"-type quorum -queue large -purge=false -size 200 -window 3000 -prefetch 3000 -timeout 1h -events part-{part} -records {PART}"
-    return json.loads(subprocess.run([ABENCH, mode, "-urls", cluster.AMQP, *flags.split()], stdout=subprocess.PIPE, check=True).stdout)
+    return json.loads(subprocess.run([ABENCH, mode, "-urls", shop.AMQP, *flags.split()], stdout=subprocess.PIPE, check=True).stdout)
 
 
 def data(broker):
-    return Path(os.environ["DATA"], f"broker-{broker}")
+    return shop.local.brokers[broker].data
 
 
 def shard():
@@ -39,36 +42,31 @@ def timed(action):
     """The seconds until all members are equal again."""
     began = time.monotonic()
     action()
-    cluster.await_equal_members(600)
+    shop.await_equal_members(600)
     return round(time.monotonic() - began, 1)
 
 
 def lose_disk(broker):
-    pid, local_mode = cluster.process(broker), int(os.environ["SERVER"])
-    os.kill(local_mode, signal.SIGSTOP)
-    os.kill(pid, signal.SIGKILL)
-    cluster.until("the end of the broker", lambda: not Path(f"/proc/{pid}/cmdline").read_text())
-    for folder in filter(Path.is_dir, data(broker).iterdir()):
-        shutil.rmtree(folder)
-    os.kill(local_mode, signal.SIGCONT)
-    cluster.await_ready(broker)
+    with shop.local.killed(broker):
+        for folder in filter(Path.is_dir, data(broker).iterdir()):
+            shutil.rmtree(folder)
 
 
 def replace_member(old):
     before = shard()
     [new] = set(range(4)) - set(before["members"])
     for verb, broker in [("grow", new), ("shrink", old)]:
-        done = cluster.millrace("shard", verb, str(broker), "--shard", str(before["id"]))
+        done = shop.millrace("shard", verb, str(broker), "--shard", str(before["id"]))
         assert done.returncode == 0, done.stderr
-    cluster.until("the new member", lambda: set(shard()["members"]) == set(before["members"]) - {old} | {new}, 600)
+    shop.until("the new member", lambda: set(shard()["members"]) == set(before["members"]) - {old} | {new}, 600)
 
 
 def report(receipts, rate):
     members = shard()["members"]
-    memory = [int(re.findall(r"RssAnon:\s+(\d+)", Path(f"/proc/{cluster.process(one)}/status").read_text())[0]) for one in members]
+    memory = [int(re.findall(r"RssAnon:\s+(\d+)", Path(f"/proc/{shop.local.pid(one)}/status").read_text())[0]) for one in members]
     disk = sum(file.stat().st_size for file in data(members[0]).glob("**/ledgers/**/*") if file.is_file())
     figures = {"receipts": receipts, "events/s": rate, "memory MB": max(memory) // 1000, "receipts on disk MB": disk // 1_000_000}
-    print(figures | {"restart s": timed(lambda: cluster.kill(members[0])), "lost disk s": timed(lambda: lose_disk(members[1]))}, flush=True)
+    print(figures | {"restart s": timed(lambda: shop.kill(members[0])), "lost disk s": timed(lambda: lose_disk(members[1]))}, flush=True)
 
 
 class ManyReceipts(unittest.TestCase):
@@ -84,4 +82,4 @@ class ManyReceipts(unittest.TestCase):
         status = await_ledger("large@1", receipts=RECEIPTS, pending=0)
         self.assertEqual(status["outcomes"]["duplicate-or-replay-suppressed"], RECEIPTS)
         # A member that had missed a receipt would have admitted the copy.
-        cluster.await_equal_members()
+        shop.await_equal_members()

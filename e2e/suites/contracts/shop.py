@@ -1,54 +1,45 @@
-"""The cluster of ../serve: its HTTP APIs, its command line, its clients and its processes."""
+"""The topics, queues and ledgers of the suite, on one local cluster that all its tests share. BROKERS sets its size."""
 
+import atexit
+import functools
 import json
 import os
-import signal
+import shutil
 import subprocess
-import time
-import urllib.error
-import urllib.parse
-import urllib.request
-from collections.abc import Callable, Iterable
+import tempfile
+from collections.abc import Iterable
 from pathlib import Path
 from typing import Any
 
 import kafka
-import pika
 from confluent_kafka import OFFSET_BEGINNING, Consumer, Producer, TopicPartition
+from lib import wait
+from lib.api import Refused, exchange
+from lib.clients import confirming
+from lib.cluster import Local
+from lib.ports import HOST, LOCAL
+from lib.program import binary
+from lib.wait import DEADLINE_S
 
-KAFKA, AMQP, ADMIN, REGISTRY = (os.environ[name] for name in ("KAFKA", "AMQP", "ADMIN", "REGISTRY"))
-DEADLINE_S = 90
+local = Local(binary(), Path(tempfile.mkdtemp(), "data"), "--brokers", os.environ.get("BROKERS", 3))
+atexit.register(shutil.rmtree, local.data.parent)
+KAFKA = ",".join(f"{HOST}:{LOCAL['KAFKA'] + local.offset + broker}" for broker in range(3))
+AMQP = f"amqp://guest:guest@{HOST}:{LOCAL['AMQP'] + local.offset}/"
+ADMIN, MANAGEMENT, REGISTRY = (f"http://{HOST}:{LOCAL[name] + local.offset}" for name in ("ADMIN", "MANAGEMENT", "REGISTRY"))
 SOURCE = "training://orders/checkout"
+# The tests kill brokers.
+until = functools.partial(wait.until, despite=wait.UNAVAILABLE)
 
 
-def until(what: str, holds: Callable[[], Any], seconds: float = DEADLINE_S) -> Any:
-    deadline = time.monotonic() + seconds
-    while True:
-        try:
-            if found := holds():
-                return found
-        except (OSError, Refused) as error:
-            if time.monotonic() > deadline:
-                raise AssertionError(f"waited in vain for {what}") from error
-        if time.monotonic() > deadline:
-            raise AssertionError(f"waited in vain for {what}")
-        time.sleep(0.05)
-
-
-class Refused(Exception):
-    def __init__(self, status: int, body: Any) -> None:
-        super().__init__(status, body)
-        self.status, self.body = status, body
+@functools.cache
+def start() -> None:
+    local.start()
+    atexit.register(local.stop)
 
 
 def http(method: str, url: str, body: Any = None) -> tuple[int, Any]:
-    data = None if body is None else json.dumps(body).encode()
-    request = urllib.request.Request(url, data, {"Content-Type": "application/json"}, method=method)
-    try:
-        with urllib.request.urlopen(request, timeout=DEADLINE_S) as response:
-            return response.status, json.loads(response.read() or "null")
-    except urllib.error.HTTPError as error:
-        return error.code, json.loads(error.read() or "null")
+    status, text, _ = exchange(method, url, body)
+    return status, json.loads(text or "null")
 
 
 def admin(method: str, path: str, body: Any = None) -> Any:
@@ -58,13 +49,8 @@ def admin(method: str, path: str, body: Any = None) -> Any:
     return answer
 
 
-def of_broker(url: str, broker: int) -> str:
-    base, port = url.rsplit(":", 1)
-    return f"{base}:{int(port) + broker}"
-
-
 def metrics() -> str:
-    return "".join(urllib.request.urlopen(of_broker(ADMIN, broker) + "/metrics").read().decode() for broker in range(3))
+    return "".join(broker.http("ADMIN", "GET", "/metrics").decode() for broker in local.brokers)
 
 
 def millrace(*words: str) -> subprocess.CompletedProcess[str]:
@@ -138,9 +124,7 @@ def commit(group: str, name: str, offsets: list[int]) -> None:
 
 
 def channel(broker: int = 0) -> Any:
-    opened = pika.BlockingConnection(pika.URLParameters(of_broker(AMQP.rstrip("/"), broker) + "/")).channel()
-    opened.confirm_delivery()
-    return opened
+    return confirming(local.brokers[broker].ports["AMQP"])
 
 
 def quorum_queue(name: str, **arguments: Any) -> str:
@@ -177,22 +161,10 @@ def await_ledger(consumer: str, **wanted: int) -> Any:
     return status
 
 
-def process(broker: int) -> int:
-    tasks = Path(f"/proc/{os.environ['SERVER']}/task")
-    children = [pid for task in tasks.iterdir() for pid in (task / "children").read_text().split()]
-    return next((int(pid) for pid in children if f"broker-{broker}" in Path(f"/proc/{pid}/cmdline").read_text()), 0)
-
-
-def await_ready(broker: int) -> None:
-    until(f"broker {broker}", lambda: urllib.request.urlopen(of_broker(ADMIN, broker) + "/readyz", timeout=5).status == 200, 600)
-
-
 def kill(broker: int) -> None:
     """Kills a broker with SIGKILL, and waits until local mode has started it again."""
-    pid = until(f"the process of broker {broker}", lambda: process(broker))
-    os.kill(pid, signal.SIGKILL)
-    until(f"a new process of broker {broker}", lambda: process(broker) not in (0, pid))
-    await_ready(broker)
+    local.brokers[broker].kill()
+    local.brokers[broker].await_ready()
 
 
 def await_equal_members(seconds: float = DEADLINE_S) -> None:
