@@ -1,6 +1,5 @@
 """The base of the tests of limits: brokers in a memory cgroup of 512 MiB, from which they take their default bounds."""
 
-import base64
 import itertools
 import json
 import os
@@ -11,11 +10,13 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import Any
 
-from broker import PROMPT, Broker, Refused, send
+from cases import PROMPT
+from lib.api import Refused
+from lib.clients import send
+from lib.cluster import Broker, single
 
 KIB, MIB = 1 << 10, 1 << 20
 CAP_BYTES, SCHEMA_COST_BYTES = 512 * MIB, 128 * MIB
-GUEST = {"Authorization": "Basic " + base64.b64encode(b"guest:guest").decode()}
 slow = unittest.skipUnless(os.environ.get("SLOW"), "takes minutes with a debug build; set SLOW=1")
 _numbers = itertools.count()
 
@@ -50,12 +51,13 @@ def checked(broker: Broker, schema: str, payload: bytes, kind: str = "JSON") -> 
     """Sends `payload` to a new topic that checks it against `schema`."""
     name = fresh()
     frame = broker.schema(f"{name}-value", schema, kind)
-    broker.topic(name, {"millrace.schema.check": "payload", "max.message.bytes": 2 * MIB})
+    broker.topic(name, configs={"millrace.schema.check": "payload", "max.message.bytes": 2 * MIB})
     send(broker.producer({"message.max.bytes": 2 * MIB}), name, frame + payload)
 
 
 def peak(broker: Broker) -> int:
     """The highest resident size so far, in bytes."""
+    assert broker.process
     return int(re.findall(r"VmHWM:\s*(\d+)", Path(f"/proc/{broker.process.pid}/status").read_text())[0]) * KIB
 
 
@@ -73,7 +75,7 @@ class Capped(unittest.TestCase):
 
     def start(self, settings: dict[str, Any] | None = None, cost_max: int = CAP_BYTES) -> Broker:
         """At the end of the test the broker must be ready, and must have grown by less than `cost_max`. Prints its peak."""
-        broker = Broker(PROMPT | (settings or {}), self.cgroup)
+        broker = single(PROMPT | (settings or {}), self.cgroup)
         self.addCleanup(broker.close)
         self.addCleanup(self.judge, broker, peak(broker), cost_max)
         return broker

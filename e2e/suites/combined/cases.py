@@ -8,7 +8,17 @@ import unittest
 from pathlib import Path
 from typing import Any, ClassVar
 
-from broker import DEADLINE_S, PROMPT, Broker
+from lib.cluster import Broker, single
+from lib.wait import DEADLINE_S
+
+# Periodic work happens at once.
+PROMPT = {
+    "log.cleaner.backoff.ms": 50,
+    "log.retention.check.interval.ms": 100,
+    "group.initial.rebalance.delay.ms": 0,
+    "group.share.min.heartbeat.interval.ms": 100,
+    "group.share.heartbeat.interval.ms": 100,
+}
 
 
 class Case(unittest.TestCase):
@@ -24,7 +34,7 @@ class Case(unittest.TestCase):
         return str(path)
 
     def start(self, settings: dict[str, Any] | None = None) -> Broker:
-        broker = Broker(PROMPT | (settings or {}))
+        broker = single(PROMPT | (settings or {}))
         self.addCleanup(broker.close)
         return broker
 
@@ -60,7 +70,7 @@ class SharedBroker(Case):
 
     @classmethod
     def setUpClass(cls) -> None:
-        cls.broker = Broker(PROMPT)
+        cls.broker = single(PROMPT)
         cls.addClassCleanup(cls.broker.close)
 
 

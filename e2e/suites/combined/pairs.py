@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from typing import Any
 
-from broker import Refused
+from lib.api import Refused
 
 _numbers = itertools.count()
 

@@ -1,84 +1,29 @@
-"""Clients of MQTT, AMQP 1.0 and STOMP whose methods are the steps of a talk. A step raises `Refused` if the broker refuses it.
-
-They build on the clients of the suites `mqtt` and `pairs`.
-"""
+"""Clients of MQTT, AMQP 1.0 and STOMP whose methods are the steps of a talk. A step raises `Refused` if the broker refuses it."""
 
 import contextlib
-import importlib.util
 import io
 import itertools
-import socket
 import struct
-import sys
-from pathlib import Path
 from typing import Any
 
-from broker import DEADLINE_S, LISTENERS, Broker, Refused, until
-
-SUITES = Path(__file__).resolve().parents[1]
-sys.path += [str(SUITES / folder) for folder in ("mqtt", "pairs", "../lib")]
-
-import amqp10  # noqa: E402
-import packets  # noqa: E402
-import stomp12  # noqa: E402
-from amqp10 import ATTACH, FALSE, FLOW, SOURCE, TARGET, TRANSFER, TRUE, WINDOW, ZERO, described  # noqa: E402
-from packets import DISCONNECT, PUBLISH, Will  # noqa: E402
-from provider import Provider  # noqa: E402
-
-__all__ = ["ALL_LISTENERS", "GUEST", "Amqp10", "Mqtt", "Provider", "Stomp"]
-
-# This suite has a module `raw` of its own.
-_spec = importlib.util.spec_from_file_location("mqtt_raw", SUITES / "mqtt/raw.py")
-assert _spec and _spec.loader
-mqtt_raw = importlib.util.module_from_spec(_spec)
-_spec.loader.exec_module(mqtt_raw)
+from lib.api import GUEST, Refused
+from lib.cluster import LISTENERS, Broker
+from lib.wait import until
+from lib.wire import amqp10, connect, mqtt, packets, stomp12
+from lib.wire.amqp10 import ATTACH, FALSE, FLOW, SOURCE, TARGET, TRANSFER, TRUE, WINDOW, ZERO, described
+from lib.wire.packets import DISCONNECT, PUBLISH, Will
+from lib.wire.websocket import WebSocket
 
 ALL_LISTENERS = (*LISTENERS, "MQTT", "MQTT_WS", "STOMP", "STOMP_WS")
-GUEST = {"Authorization": "Basic Z3Vlc3Q6Z3Vlc3Q="}
 NOT_AUTHORIZED, TOKEN_METHOD = 0x87, "OAUTH2-JWT"
 SASL_CHALLENGE, SASL_RESPONSE = 0x42, 0x43
 SETTLED, MIXED = 1, 2
 STATES = {"received": 0x23, "accepted": 0x24, "rejected": 0x25, "released": 0x26, "modified": 0x27}
 
 
-class WebSocket(io.RawIOBase):
-    """Stands in for the socket of a client."""
-
-    def __init__(self, tcp: socket.socket, subprotocol: str) -> None:
-        self.tcp, self.frames, self.unread = tcp, tcp.makefile("rb"), b""
-        lines = ["GET /ws HTTP/1.1", "Host: 127.0.0.1", "Upgrade: websocket", "Connection: Upgrade", "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ=="]
-        tcp.sendall("\r\n".join([*lines, "Sec-WebSocket-Version: 13", f"Sec-WebSocket-Protocol: {subprotocol}", "", ""]).encode())
-        assert b" 101 " in self.frames.readline()
-        while self.frames.readline().strip():
-            pass
-
-    def sendall(self, data: bytes) -> None:
-        # A mask of zeros leaves the data as it is.
-        length = bytes([0x80 | len(data)]) if len(data) < 126 else b"\xfe" + struct.pack(">H", len(data))
-        self.tcp.sendall(b"\x82" + length + bytes(4) + data)
-
-    def readable(self) -> bool:
-        return True
-
-    def readinto(self, buffer: Any) -> int:
-        while not self.unread:
-            head = self.frames.read(2)
-            if not head or head[0] & 15 == 8:
-                return 0
-            self.unread = self.frames.read(head[1] if head[1] < 126 else int.from_bytes(self.frames.read(2 if head[1] == 126 else 8)))
-        count = min(len(buffer), len(self.unread))
-        buffer[:count], self.unread = self.unread[:count], self.unread[count:]
-        return count
-
-    def close(self) -> None:
-        self.frames.close()
-        self.tcp.close()
-
-
 def dial(broker: Broker, listener: str, subprotocol: str | None = None) -> tuple[Any, Any]:
     """The socket and its input. With a subprotocol they are those of a WebSocket."""
-    tcp = socket.create_connection(("127.0.0.1", broker.ports[f"{listener}_WS" if subprotocol else listener]), DEADLINE_S)
-    tcp.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+    tcp = connect(broker.ports[f"{listener}_WS" if subprotocol else listener])
     if not subprotocol:
         return tcp, tcp.makefile("rb")
     websocket = WebSocket(tcp, subprotocol)
@@ -90,7 +35,7 @@ def queue_of(broker: Broker, prefix: str) -> Any:
     return next((queue for queue in queues if queue["name"].startswith(prefix)), None)
 
 
-class Mqtt(mqtt_raw.Client):  # type: ignore[name-defined,misc]
+class Mqtt(mqtt.Client):
     def __init__(self, broker: Broker, is_websocket: bool = False) -> None:
         self.broker, self.is_websocket, self.is_open, self.ids = broker, is_websocket, False, itertools.count(1)
 
@@ -302,7 +247,7 @@ class Amqp10:
         self.socket.close()
 
 
-class Stomp(stomp12.Client):  # type: ignore[misc]
+class Stomp(stomp12.Client):
     def __init__(self, broker: Broker, is_websocket: bool = False) -> None:
         self.socket, self.input = dial(broker, "STOMP", "v12.stomp" if is_websocket else None)
         self.is_open, self.ids = False, itertools.count()

@@ -1,8 +1,9 @@
 """Virtual hosts are isolated without an authorizer, and nobody forges what the broker vouches for."""
 
 import pika
-from broker import send, until
 from cases import SharedBroker
+from lib.clients import send
+from lib.wait import until
 
 STREAM = {"x-queue-type": "stream"}
 

@@ -4,11 +4,13 @@ import base64
 import struct
 
 import pika
-from broker import Refused, event, send, until
 from cases import Case
 from confluent_kafka import Consumer
-from raw import Kafka, array, code, string
-from test_limits_cluster import Cluster, paused
+from lib.api import Refused
+from lib.clients import event, send
+from lib.wait import until
+from lib.wire.pipelined import Kafka, array, code, string
+from test_limits_cluster import CappedMembers, paused
 from test_limits_security import AUTHORIZER, SASL, log_in
 
 ALL = {"/": dict.fromkeys(("configure", "write", "read"), ".*")}
@@ -67,7 +69,7 @@ class Headers(Case):
         self.assertEqual(recorded(), [b"g@1:shop:2"])
 
 
-class Names(Cluster):
+class Names(CappedMembers):
     def test_a_paused_broker_closes_the_connections_of_a_user_that_was_deleted_and_created_again(self):
         brokers = self.cluster(SASL)
         for behind, other in zip(brokers, brokers[1:] + brokers[:1], strict=True):

@@ -7,9 +7,11 @@ import struct
 import time
 import unittest
 
-from broker import DEADLINE_S, Refused, send, until
 from cases import Case, SharedBroker, metric
 from confluent_kafka import ShareConsumer
+from lib.api import Refused
+from lib.clients import send
+from lib.wait import DEADLINE_S, until
 
 FETCH, FIND_COORDINATOR, INIT_PRODUCER_ID, ADD_PARTITIONS_TO_TXN, END_TXN = 1, 10, 22, 24, 26
 
@@ -41,7 +43,7 @@ class Topics(SharedBroker):
         return producer
 
     def test_an_aborted_record_stays_hidden_after_compaction_has_removed_its_marker(self):
-        self.broker.topic("state", {"cleanup.policy": "compact", "segment.ms": 100, "min.cleanable.dirty.ratio": 0.01, "delete.retention.ms": 1000})
+        self.broker.topic("state", configs={"cleanup.policy": "compact", "segment.ms": 100, "min.cleanable.dirty.ratio": 0.01, "delete.retention.ms": 1000})
         producer, plain = self.transactional("state"), self.broker.producer()
         for key, value, end in ("balance", b"committed", producer.commit_transaction), ("balance", b"aborted", producer.abort_transaction), ("other", b"x", producer.commit_transaction):
             producer.begin_transaction()

@@ -7,8 +7,9 @@ import subprocess
 from pathlib import Path
 from unittest import mock
 
-from broker import event, until
 from cases import Case
+from lib.clients import event
+from lib.wait import until
 
 # A snapshot writes a table of about 4 KB, and a compaction merges four of them.
 TABLE_BYTES_MAX = 10_000
@@ -64,7 +65,7 @@ class FullDisk(Case):
 
         def tables(size):
             """`size` is a test of find, which passes over a file that is removed meanwhile."""
-            command = ["find", broker.folder.name, "-ignore_readdir_race", "-path", "*/ledgers/*/tables/*", "-size", f"{size}c", "-printf", "%f\n"]
+            command = ["find", broker.data, "-ignore_readdir_race", "-path", "*/ledgers/*/tables/*", "-size", f"{size}c", "-printf", "%f\n"]
             return set(subprocess.run(command, capture_output=True, text=True, check=True).stdout.split())
 
         record_until("three failed compactions", lambda: failures() >= 3)

@@ -10,8 +10,8 @@ import threading
 import time
 
 import pika
-from broker import DEADLINE_S, until
 from cases import Case, metric
+from lib.wait import DEADLINE_S, until
 
 P384, P521 = (f"ec -pkeyopt ec_paramgen_curve:{curve}" for curve in ("P-384", "P-521"))
 

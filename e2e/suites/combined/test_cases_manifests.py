@@ -2,14 +2,13 @@
 
 import json
 import os
-import subprocess
 
-from broker import send, until
 from cases import Case
 from confluent_kafka import Consumer, Producer
+from lib.clients import send
+from lib.cluster import start
+from lib.wait import until
 
-PORT_OFFSET = 12470
-KAFKA = {"bootstrap.servers": f"127.0.0.1:{9092 + PORT_OFFSET}", "log_level": 0}
 EVENT = {"contractVersion": 1, "id": "evt-1", "source": "shop", "type": "paid", "data": {"schemaVersion": 1}}
 
 
@@ -35,23 +34,17 @@ class Manifests(Case):
         return self.millrace("check", "-f", self.file(resources))
 
     def serve(self, *resources):
-        ready, log = self.folder / "ready", self.folder / "log"
-        options = {"--brokers": 1, "--port-offset": PORT_OFFSET, "--data": self.folder / "data", "--ready-file": ready, "-f": self.file(resources)}
-        with log.open("w") as output:
-            process = subprocess.Popen([os.environ["MILLRACE"], "local", *(str(word) for pair in options.items() for word in pair)], stdout=output, stderr=output)
-        self.addCleanup(process.wait)
-        self.addCleanup(process.terminate)
-        until("the cluster", lambda: ready.exists() or process.poll() is not None)
-        self.assertTrue(ready.exists(), log.read_text()[-500:])
-        self.producer = Producer(KAFKA | {"linger.ms": 0})
+        self.local = start(os.environ["MILLRACE"], self.folder / "data", "--brokers", 1, "-f", self.file(resources))
+        self.addCleanup(self.local.stop)
+        self.producer = Producer(self.local.kafka | {"linger.ms": 0})
 
     def ask(self, *words):
-        code, output = self.millrace(*words, MILLRACE_ADMIN=f"127.0.0.1:{9644 + PORT_OFFSET}")
+        code, output = self.millrace(*words, MILLRACE_ADMIN=f"127.0.0.1:{9644 + self.local.offset}")
         self.assertEqual(code, 0, output)
         return output
 
     def member(self, group, topic):
-        consumer = Consumer(KAFKA | {"group.id": group, "enable.auto.commit": False, "auto.offset.reset": "earliest"})
+        consumer = Consumer(self.local.kafka | {"group.id": group, "enable.auto.commit": False, "auto.offset.reset": "earliest"})
         self.addCleanup(consumer.close)
         consumer.subscribe([topic])
         return consumer

@@ -13,9 +13,9 @@ from pathlib import Path
 from unittest import mock
 
 import pika
-from broker import Refused
 from cases import Case, SharedBroker
-from raw import Amqp, frame, method, open_channel, qos, short
+from lib.api import Refused
+from lib.wire.pipelined import Amqp, frame, method, open_channel, qos, short
 
 MIB = 1 << 20
 _numbers = itertools.count()
@@ -44,7 +44,7 @@ class Registry(SharedBroker):
 
     def verdicts(self, *values):
         """Turns the payload check on. Returns "stored" or the broker's reason for each value."""
-        self.broker.topic(self.topic, {"millrace.schema.check": "payload"})
+        self.broker.topic(self.topic, configs={"millrace.schema.check": "payload"})
 
         def verdict(value):
             try:

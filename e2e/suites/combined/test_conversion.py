@@ -7,7 +7,6 @@ import json
 import os
 import shutil
 import subprocess
-import sys
 import tempfile
 import threading
 import time
@@ -15,16 +14,17 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pika
-from broker import Broker, Refused, until
 from capped import MIB, slow
 from cases import Case, metric
-from raw import publish
-from test_limits_cluster import Cluster, paused, publish_confirmed, ready
+from lib import cluster
+from lib.api import Refused
+from lib.clients import confirming
+from lib.cluster import Broker
+from lib.ports import free_offset
+from lib.wait import until
+from lib.wire.pipelined import publish
+from test_limits_cluster import CappedMembers, paused, publish_confirmed, ready
 
-sys.path.append(str(Path(__file__).resolve().parents[2] / "lib"))
-import cluster
-
-PORT_OFFSET = 12730
 PERSISTENT = pika.BasicProperties(delivery_mode=2)
 RATE = "millrace.rebalance.bytes.per.second"
 
@@ -107,7 +107,7 @@ class Load:
                 future.result()
 
 
-class Conversion(Cluster):
+class Conversion(CappedMembers):
     def test_messages_order_bindings_and_consumers_stay(self):
         home, entry, third = self.cluster()
         publisher, holder = home.channel(), entry.channel()
@@ -327,7 +327,7 @@ class Conversion(Cluster):
         self.assertEqual(ready(channel, "q"), 1_000_000 + load.confirmed)
 
 
-class FullDisk(Cluster):
+class FullDisk(CappedMembers):
     """The queue `q` of broker 0 has 16 MB of numbered messages. One broker has a small volume."""
 
     COUNT = 160
@@ -407,14 +407,16 @@ class FullDisk(Cluster):
 
 
 class LocalMode(Case):
+    def setUp(self):
+        super().setUp()
+        self.offset = self.enterContext(free_offset())
+
     def running(self, **spec):
         queue = {"apiVersion": "millrace.dev/v1", "kind": "Queue", "metadata": {"name": "q"}, "spec": {"clusterRef": {"name": "main"}} | spec}
-        return cluster.running(os.environ["MILLRACE"], self.folder / "data", "--port-offset", PORT_OFFSET, "-f", self.write("q.yaml", json.dumps(queue)))
+        return cluster.running(os.environ["MILLRACE"], self.folder / "data", "--port-offset", self.offset, "-f", self.write("q.yaml", json.dumps(queue)))
 
     def channel(self):
-        channel = pika.BlockingConnection(pika.ConnectionParameters("127.0.0.1", 5672 + PORT_OFFSET, heartbeat=0)).channel()
-        channel.confirm_delivery()
-        return channel
+        return confirming(5672 + self.offset)
 
     def test_an_edit_of_the_type_converts_the_queue_and_sets_what_only_a_quorum_queue_has(self):
         with self.running(type="Classic"):
@@ -423,11 +425,11 @@ class LocalMode(Case):
                 channel.basic_publish("", "q", str(number).encode(), PERSISTENT)
         with self.running(type="Quorum", deliveryLimit=3) as local:
             self.assertIn("type: classic -> quorum; x-delivery-limit: none -> 3", local.log.read_text())
-            queue = json.loads(self.millrace("queue", "show", "q", "-o", "json", MILLRACE_ADMIN=f"127.0.0.1:{9644 + PORT_OFFSET}")[1])
+            queue = json.loads(self.millrace("queue", "show", "q", "-o", "json", MILLRACE_ADMIN=f"127.0.0.1:{9644 + self.offset}")[1])
             self.assertEqual((queue["kind"], len(queue["members"]), queue["overrides"]), ("quorum", 3, {"x-delivery-limit": 3}))
             channel = self.channel()
             channel.queue_declare("q", durable=True, arguments={"x-queue-type": "classic"})
             self.assertEqual([int(channel.basic_get("q", auto_ack=True)[2]) for _ in range(20)], list(range(20)))
         with self.running(type="Classic") as local:
             self.assertIn("set spec.type: Quorum", local.log.read_text())
-            self.assertIn("Queue 'q' owns this queue", self.millrace("queue", "convert", "q", MILLRACE_ADMIN=f"127.0.0.1:{9644 + PORT_OFFSET}")[1])
+            self.assertIn("Queue 'q' owns this queue", self.millrace("queue", "convert", "q", MILLRACE_ADMIN=f"127.0.0.1:{9644 + self.offset}")[1])

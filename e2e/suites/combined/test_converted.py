@@ -8,13 +8,15 @@ import urllib.request
 from base64 import b64encode
 
 import pika
-from broker import DEADLINE_S, Refused, send, until
 from cases import Case
 from confluent_kafka import Consumer, KafkaError, Producer
 from confluent_kafka.admin import AdminClient, ConfigResource, NewTopic
+from lib.api import Refused
+from lib.clients import send
+from lib.cluster import start
+from lib.wait import DEADLINE_S, until
 from pika.exceptions import ChannelClosedByBroker, ProbableAccessDeniedError, ProbableAuthenticationError
 
-PORT_OFFSET = 12570
 PASSWORD = "from-the-old-cluster"
 HOUR_MS = 3_600_000
 
@@ -146,15 +148,9 @@ class Converted(Case):
         code, output = self.millrace("check", "-f", new)
         self.assertEqual(code, 0, output)
 
-        data, ready, log = self.folder / "data", self.folder / "ready", self.folder / "log"
-        options = ["-f", new, "-f", login, "--port-offset", str(PORT_OFFSET), "--data", data, "--ready-file", ready]
-        with log.open("w") as file:
-            process = subprocess.Popen([os.environ["MILLRACE"], "local", *options], stdout=file, stderr=file)
-        self.addCleanup(process.wait)
-        self.addCleanup(process.terminate)
-        until("the cluster", lambda: ready.exists() or process.poll() is not None)
-        self.assertTrue(ready.exists(), log.read_text()[-500:])
-        self.addresses = dict(line.split("=") for line in ready.read_text().splitlines())
+        local = start(os.environ["MILLRACE"], self.folder / "data", "-f", new, "-f", login)
+        self.addCleanup(local.stop)
+        data, self.offset, self.addresses = local.data, local.offset, local.addresses()
         self.ca = str(data / "tls/ca.crt")
         self.admin_password = (data / "users/admin/password").read_text()
 
@@ -171,12 +167,12 @@ class Converted(Case):
 
     def amqp(self, user, password=PASSWORD, vhost="yard", has_tls=False):
         tls = pika.SSLOptions(ssl.create_default_context(cafile=self.ca)) if has_tls else None
-        port = (5672 if has_tls else 5772) + PORT_OFFSET
+        port = (5672 if has_tls else 5772) + self.offset
         return pika.BlockingConnection(pika.ConnectionParameters("localhost", port, vhost, pika.PlainCredentials(user, password), ssl_options=tls))
 
     def queue(self, name):
         login = b64encode(f"admin:{self.admin_password}".encode()).decode()
-        request = urllib.request.Request(f"https://localhost:{15672 + PORT_OFFSET}/api/queues/yard/{name}", headers={"Authorization": f"Basic {login}"})
+        request = urllib.request.Request(f"https://localhost:{15672 + self.offset}/api/queues/yard/{name}", headers={"Authorization": f"Basic {login}"})
         with urllib.request.urlopen(request, timeout=DEADLINE_S, context=ssl.create_default_context(cafile=self.ca)) as response:
             return json.load(response)
 
@@ -212,7 +208,7 @@ class Converted(Case):
 
     def test_a_strimzi_installation_without_authorization_keeps_its_plain_listener(self):
         self.serve(OPEN_STRIMZI, {"login-pilot": "pilot"})
-        self.assertEqual(self.addresses["kafka_plain"], f"localhost:{9092 + PORT_OFFSET}")
+        self.assertEqual(self.addresses["kafka_plain"], f"localhost:{9092 + self.offset}")
         send(Producer({"bootstrap.servers": self.addresses["kafka_plain"]}), "ships", b"ferry")
         # Its ACL allows only reading, and nothing has checked it.
         send(Producer(self.kafka("pilot")), "ships", b"ferry")

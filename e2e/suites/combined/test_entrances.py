@@ -15,12 +15,17 @@ from pathlib import Path
 
 import pika
 import plugin_entrances
-from broker import PROMPT, Broker, Refused, event, send, until
+from cases import PROMPT
 from confluent_kafka import Consumer, KafkaException, TopicPartition
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewPartitions, NewTopic
 from entrances import BY_TAG, ROWS, WITHOUT_EFFECT
+from lib.api import Refused
+from lib.clients import event, send
+from lib.cluster import single
+from lib.servers.provider import Provider
+from lib.wait import until
 from plugin_entrances import NARROW
-from talks import ALL_LISTENERS, Amqp10, Mqtt, Provider, Stomp
+from talks import ALL_LISTENERS, Amqp10, Mqtt, Stomp
 
 SOURCE = Path(__file__).parents[3] / "broker"
 LOGIN = {"Authorization": "Basic " + base64.b64encode(b"ann:secret").decode()}
@@ -41,7 +46,7 @@ def provider():
 
 def plugin_broker(has_acls):
     settings = PROMPT | provider().settings | {"millrace.amqp.address.v1": "true", "millrace.mqtt.state.topic.partitions": 1}
-    return Broker(settings | (AUTHORIZER if has_acls else {}), listeners=ALL_LISTENERS)
+    return single(settings | (AUTHORIZER if has_acls else {}), listeners=ALL_LISTENERS)
 
 
 def sources(folder):
@@ -305,7 +310,7 @@ class Entrances(unittest.TestCase):
                 self.assertIsNone(scene.refusal(row, needs, **options))
 
     def check(self, has_acls):
-        broker = Broker(PROMPT | (AUTHORIZER if has_acls else {}))
+        broker = single(PROMPT | (AUTHORIZER if has_acls else {}))
         self.addCleanup(broker.close)
         self.check_rows(broker, has_acls, ROWS)
         self.check_tags(Scene(broker, has_acls))

@@ -4,9 +4,9 @@ import contextlib
 import unittest
 
 import pika
-from broker import Refused
+from lib.api import GUEST, Refused
 from plugin_entrances import INTO_S, SESSION, SHARE, SHARED_FILTER
-from talks import GUEST, Amqp10, Mqtt, Stomp, queue_of
+from talks import Amqp10, Mqtt, Stomp, queue_of
 from test_entrances import DENIED, Scene, plugin_broker, provider
 
 EVERYTHING = dict.fromkeys(("configure", "write", "read"), ".*")

@@ -4,9 +4,10 @@ import contextlib
 import unittest
 
 import plugin_entrances
-from broker import DEADLINE_S, Refused
 from entrances import ROWS, console
-from talks import GUEST, Mqtt
+from lib.api import GUEST, Refused
+from lib.wait import DEADLINE_S
+from talks import Mqtt
 from test_entrances import DENIED, Scene, plugin_broker
 
 TOPICS = ("__millrace_mqtt_sessions", "__millrace_mqtt_retained")

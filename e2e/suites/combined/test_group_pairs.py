@@ -6,8 +6,11 @@ import json
 import time
 import unittest
 
-from broker import PROMPT, Broker, event, send, until
+from cases import PROMPT
 from confluent_kafka import AcknowledgeType, Consumer, ShareConsumer
+from lib.clients import event, send
+from lib.cluster import single
+from lib.wait import until
 from pairs import Feature, table
 
 TIER_MS = 300
@@ -140,7 +143,7 @@ FEATURES = {
 
 class Pairs(unittest.TestCase):
     def check(self, is_share, refused=()):
-        broker = Broker(PROMPT)
+        broker = single(PROMPT)
         self.addCleanup(broker.close)
         problems = table(functools.partial(Group, broker, broker.producer(), is_share), FEATURES, refused)
         self.assertEqual(len(problems), 0, "\n".join(["", *problems]))

@@ -3,9 +3,10 @@
 import json
 
 import pika
-from broker import Refused, event, until
-from capped import GUEST
 from cases import Case
+from lib.api import GUEST, Refused
+from lib.clients import event
+from lib.wait import until
 
 PERSISTENT, QUORUM = pika.BasicProperties(delivery_mode=2), {"x-queue-type": "quorum"}
 

@@ -8,9 +8,13 @@ import socket
 import struct
 
 import pika
-from broker import DEADLINE_S, PROMPT, Broker, Refused, event, send, until
-from capped import CAP_BYTES, GUEST, KIB, MIB, SCHEMA_COST_BYTES, Capped, checked, compact, filled, fresh, peak, register
+from capped import CAP_BYTES, KIB, MIB, SCHEMA_COST_BYTES, Capped, checked, compact, filled, fresh, peak, register
+from cases import PROMPT
 from confluent_kafka import Consumer, TopicPartition
+from lib.api import GUEST, Refused
+from lib.clients import event, send
+from lib.cluster import single
+from lib.wait import DEADLINE_S, until
 
 
 def referring(broker, names, padding=0):
@@ -207,7 +211,7 @@ class Limits(Capped):
             if not re.search(os.environ.get("LIMITS", ""), name):
                 continue
             with self.subTest(name):
-                broker = Broker(PROMPT, self.cgroup)
+                broker = single(PROMPT, self.cgroup)
                 try:
                     self.measure(broker, name, limit, act, cost_max)
                 finally:

@@ -2,9 +2,11 @@
 
 import itertools
 
-from broker import send, until
-from capped import GUEST, KIB, MIB, Capped, compact, filled
-from raw import in_parallel, varint
+from capped import KIB, MIB, Capped, compact, filled
+from lib.api import GUEST
+from lib.clients import send
+from lib.wait import until
+from lib.wire.pipelined import in_parallel, varint
 
 
 def search(broker, topic, **fields):
@@ -50,7 +52,7 @@ class AdminApi(Capped):
 
     def test_4_mib_of_a_decoded_body_in_4_searches_at_once(self):
         broker = self.start()
-        broker.topic("orders", {"max.message.bytes": 5 * MIB})
+        broker.topic("orders", configs={"max.message.bytes": 5 * MIB})
         for size in (4 * MIB, 4 * MIB + 1):
             send(broker.producer({"message.max.bytes": 5 * MIB}), "orders", filled(size, "[", itertools.repeat('{"":0}'), "]").encode())
         in_parallel(broker, "ADMIN", 4, lambda _: ("POST", "/v1/topics/orders/search", {"decode": True, "filter": {"fields": {"a": "1"}}}), connections=4)

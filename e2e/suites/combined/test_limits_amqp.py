@@ -2,9 +2,10 @@
 
 import struct
 
-from broker import until
-from capped import GUEST, KIB, MIB, Capped
-from raw import BODY_FRAME_BYTES, CLOSED, Amqp, consume, declare, frame, method, open_channel, publish, qos, short
+from capped import KIB, MIB, Capped
+from lib.api import GUEST
+from lib.wait import until
+from lib.wire.pipelined import BODY_FRAME_BYTES, CLOSED, Amqp, consume, declare, frame, method, open_channel, publish, qos, short
 
 
 class AmqpLimits(Capped):

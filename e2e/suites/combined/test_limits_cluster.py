@@ -3,22 +3,20 @@
 import contextlib
 import json
 import os
-import re
 import signal
 import struct
 from concurrent.futures import ThreadPoolExecutor
 
-from broker import PROMPT, Broker, Refused, event, send, until
 from capped import CAP_BYTES, KIB, MIB, Capped, peak
-from raw import Amqp, consume, in_parallel, method, open_channel, publish, qos, short
+from cases import PROMPT
+from lib.api import Refused
+from lib.clients import event, send
+from lib.cluster import Standalone
+from lib.wait import until
+from lib.wire.pipelined import Amqp, consume, in_parallel, method, open_channel, publish, qos, short
 
 QUORUM = {"x-queue-type": "quorum"}
 DELIVER, ACK, QOS_OK = (struct.pack(">HH", *ids) for ids in ((60, 60), (60, 80), (60, 11)))
-
-
-class Member(Broker):
-    def start(self):
-        """The cluster starts its members together, because none is ready alone."""
 
 
 @contextlib.contextmanager
@@ -78,20 +76,17 @@ def await_copies(broker):
     until("the third copies", lambda: broker.admin("GET", "brokers/0/verdict")["may_stop"])
 
 
-class Cluster(Capped):
+class CappedMembers(Capped):
     def cluster(self, settings=None, own=({}, {}, {})):
-        members = []
-        for number in range(3):
-            (cgroup := self.cgroup.with_name(f"{self.cgroup.name}-{number}")).mkdir()
-            self.addCleanup(cgroup.rmdir)
-            (cgroup / "memory.limit_in_bytes").write_text(str(CAP_BYTES))
-            members.append(Member(PROMPT | {"node.id": number, "default.replication.factor": 3, "min.insync.replicas": 2} | (settings or {}) | own[number], cgroup))
-        voters = ",".join(f"{number}@127.0.0.1:{member.ports['PEER']}" for number, member in enumerate(members))
+        cluster = Standalone(3, PROMPT | {"min.insync.replicas": 2} | (settings or {}))
+        cluster.settings["millrace.cluster.brokers"], members = cluster.peers(3), cluster.brokers
         for member in members:
-            member.config.write_text(re.sub(r"voters=.*", f"voters={voters}\nmillrace.cluster.brokers={voters}", member.config.read_text()))
-            self.addCleanup(member.close)
-        with ThreadPoolExecutor(3) as pool:
-            list(pool.map(Broker.start, members))
+            member.settings, member.cgroup = own[member.node], self.cgroup.with_name(f"{self.cgroup.name}-{member.node}")
+            member.cgroup.mkdir()
+            self.addCleanup(member.cgroup.rmdir)
+            (member.cgroup / "memory.limit_in_bytes").write_text(str(CAP_BYTES))
+        self.addCleanup(cluster.close)
+        cluster.start()
         for member in members:
             self.addCleanup(self.judge_member, member, peak(member))
         return members
@@ -103,7 +98,7 @@ class Cluster(Capped):
         self.assertLess(peak(member) - idle, CAP_BYTES)
 
 
-class Replication(Cluster):
+class Replication(CappedMembers):
     def largest_message(self, size, settings):
         home, entry, _ = self.cluster({"millrace.amqp.message.max.bytes": 128 * MIB} | settings)
         channel = home.channel()
@@ -122,7 +117,7 @@ class Replication(Cluster):
 
     def test_the_largest_kafka_request_in_one_batch(self):
         first, *_ = self.cluster()
-        first.topic("orders", {"max.message.bytes": 200 * MIB, "min.insync.replicas": 3})
+        first.topic("orders", configs={"max.message.bytes": 200 * MIB, "min.insync.replicas": 3})
         self.assertEqual(send(first.producer({"message.max.bytes": 200 * MIB}), "orders", bytes(100 * MIB - KIB)), 0)
 
     def publish_past_a_paused_broker(self, size):
@@ -164,7 +159,7 @@ class Replication(Cluster):
         self.assertEqual(ready(channel, "q"), 131_072)
 
 
-class Waiting(Cluster):
+class Waiting(CappedMembers):
     def behind_a_get(self, entry, size):
         """Channel 1 waits for a queue, with `size` bytes of messages behind that. Then channel 2 asks for an answer."""
         amqp = self.enterContext(Amqp(entry)).log_in()

@@ -7,9 +7,10 @@ import tempfile
 from pathlib import Path
 
 import yaml
-from broker import DEADLINE_S, Refused, until
 from capped import MIB, Capped, compact, slow
 from confluent_kafka import Consumer, TopicPartition
+from lib.api import Refused
+from lib.wait import DEADLINE_S, until
 
 
 def topic(name, metadata=""):
@@ -161,9 +162,9 @@ class Export(CommandLine):
     def test_1_second_to_292_years_of_retention(self):
         broker, most_ms = self.start(), 2_562_047 * 3_600_000
         for admitted, refused in ((1000, 999), (most_ms, most_ms + 1)):
-            broker.topic("orders", {"retention.ms": admitted})
+            broker.topic("orders", configs={"retention.ms": admitted})
             self.assertEqual(len(self.export(broker, "topic")), 1)
-            broker.topic("orders", {"retention.ms": refused})
+            broker.topic("orders", configs={"retention.ms": refused})
             with self.refused("left out"):
                 self.export(broker, "topic")
 
@@ -199,7 +200,7 @@ class Input(CommandLine):
 
     def test_8_mib_of_a_produced_line(self):
         broker = self.start()
-        broker.topic("orders", {"max.message.bytes": 9 * MIB})
+        broker.topic("orders", configs={"max.message.bytes": 9 * MIB})
         self.verb(broker, "topic", "produce", "orders", given="\n".rjust(8 * MIB, "x"))
         with self.refused("8 MiB|8388608"):
             self.verb(broker, "topic", "produce", "orders", given="\n".rjust(8 * MIB + 1, "x"))

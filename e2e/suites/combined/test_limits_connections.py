@@ -1,8 +1,7 @@
 """The limits on connections, under the memory cap."""
 
 from capped import KIB, Capped
-from raw import CLOSED, Amqp, Http, Kafka
-
+from lib.wire.pipelined import CLOSED, Amqp, Http, Kafka
 
 
 def address(number):

@@ -4,10 +4,12 @@ import http.client
 import re
 import urllib.parse
 
-from broker import DEADLINE_S, Refused, send, until
 from capped import KIB, MIB, Capped
 from cases import metric
-from raw import CLOSED, Amqp, open_channel, publish, qos
+from lib.api import Refused
+from lib.clients import send
+from lib.wait import DEADLINE_S, until
+from lib.wire.pipelined import CLOSED, Amqp, open_channel, publish, qos
 
 
 class Console(Capped):

@@ -1,9 +1,10 @@
 """The limits of failed records and of parking, under the memory cap."""
 
 import pika
-from broker import send, until
 from capped import KIB, MIB, Capped, peak, slow
 from confluent_kafka import Consumer
+from lib.clients import send
+from lib.wait import until
 
 POLICY = {"topics": ["orders"], "topic_prefix": "g", "dead_letter_topic": "g.dlq", "max_attempts": 1, "max_held_records": 10_000}
 

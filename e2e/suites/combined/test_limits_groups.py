@@ -3,10 +3,11 @@
 import struct
 from concurrent.futures import ThreadPoolExecutor
 
-from broker import DEADLINE_S, send, until
 from capped import KIB, MIB, Capped
 from confluent_kafka import Consumer, KafkaException, TopicPartition
-from raw import Kafka, array, code, compact_array, compact_string, member_id, string
+from lib.clients import send
+from lib.wait import DEADLINE_S, until
+from lib.wire.pipelined import Kafka, array, code, compact_array, compact_string, member_id, string
 
 COORDINATOR_NOT_AVAILABLE, INVALID_GROUP_ID, INVALID_SESSION_TIMEOUT, GROUP_MAX_SIZE_REACHED = 15, 24, 26, 81
 INVALID_REGULAR_EXPRESSION, SHARE_SESSION_LIMIT_REACHED = 128, 133

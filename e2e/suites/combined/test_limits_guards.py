@@ -12,10 +12,13 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from broker import DEADLINE_S, Refused, free_port, send, until
 from capped import KIB, MIB, Capped, filled
 from cases import metric
-from raw import Amqp, Connection, Kafka, array, code, string
+from lib.api import Refused
+from lib.clients import send
+from lib.ports import free_port
+from lib.wait import DEADLINE_S, until
+from lib.wire.pipelined import Amqp, Connection, Kafka, array, code, string
 
 AUTHORIZER = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"}
 
@@ -155,7 +158,7 @@ class AdminApi(Capped):
                 return refusal.args[0]
 
         broker = self.start()
-        broker.topic("orders", {"max.message.bytes": 5 * MIB})
+        broker.topic("orders", configs={"max.message.bytes": 5 * MIB})
         producer, body = broker.producer({"message.max.bytes": 5 * MIB}), filled(4 * MIB, "[", itertools.repeat('{"":0}'), "]").encode()
         for _ in range(16):
             send(producer, "orders", body)

@@ -18,7 +18,7 @@ class Jobs(Capped):
     def encoder(self, schema, kind="AVRO"):
         name = fresh()
         self.broker.schema(f"{name}-value", schema, kind)
-        self.broker.topic(name, {"max.message.bytes": 2 * MIB})
+        self.broker.topic(name, configs={"max.message.bytes": 2 * MIB})
         return lambda *texts: self.broker.admin("POST", f"topics/{name}/records", {"records": [{"body": {"text": text}} for text in texts], "body_schema": {}})
 
     def test_the_size_of_the_json(self):

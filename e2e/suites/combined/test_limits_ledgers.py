@@ -7,10 +7,11 @@ import struct
 from pathlib import Path
 
 import pika
-from broker import event, send, until
 from capped import KIB, MIB, Capped, compact, slow
 from cases import metric
-from raw import Amqp, consume, frame, in_parallel, method, open_channel, short
+from lib.clients import event, send
+from lib.wait import until
+from lib.wire.pipelined import Amqp, consume, frame, in_parallel, method, open_channel, short
 
 
 def claim(number, size=83, lease_s=3600):

@@ -5,9 +5,11 @@ import select
 import struct
 from concurrent.futures import ThreadPoolExecutor
 
-from broker import DEADLINE_S, Refused, send, until
 from capped import MIB, Capped, slow
-from raw import Amqp, Kafka, array, open_channel, publish, string
+from lib.api import Refused
+from lib.clients import send
+from lib.wait import DEADLINE_S, until
+from lib.wire.pipelined import Amqp, Kafka, array, open_channel, publish, string
 
 CLIENTS = 40
 # A stalled client loses its connection soon, and the next one gets the room.
@@ -41,7 +43,7 @@ class Pools(Capped):
 
     def test_32_mib_of_unread_kafka_replies(self):
         broker, clients, whole = self.start(IMPATIENT, cost_max=128 * MIB), [], 0
-        broker.topic("orders", {"max.message.bytes": 16 * MIB})
+        broker.topic("orders", configs={"max.message.bytes": 16 * MIB})
         # A reply has at least one batch, and no socket takes all of this one.
         send(broker.producer({"message.max.bytes": 16 * MIB}), "orders", bytes(15 * MIB))
         body = struct.pack(">iiiib", -1, 0, 0, MIB, 0) + array([string("orders") + array([struct.pack(">iqi", 0, 0, MIB)])])
@@ -58,7 +60,7 @@ class Pools(Capped):
     @slow
     def test_compaction_of_more_keys_than_16_mib_hold(self):
         broker, count = self.start(), 1_000_000
-        broker.topic("state", {"segment.bytes": 16 * MIB})
+        broker.topic("state", configs={"segment.bytes": 16 * MIB})
         producer = broker.producer({"linger.ms": 20, "queue.buffering.max.messages": count, "delivery.report.only.error": True})
         for value in (b"old", b"new"):
             for n in range(count):
@@ -68,7 +70,7 @@ class Pools(Capped):
         for _ in range(20):
             producer.produce("state", bytes(900_000), "filling")
         self.assertEqual(producer.flush(DEADLINE_S), 0)
-        broker.topic("state", {"cleanup.policy": "compact", "min.cleanable.dirty.ratio": 0})
+        broker.topic("state", configs={"cleanup.policy": "compact", "min.cleanable.dirty.ratio": 0})
 
         def first():
             return broker.admin("POST", "topics/state/search", {"limit": 1})["messages"]

@@ -4,8 +4,8 @@ import itertools
 import json
 import urllib.parse
 
-from broker import Refused
-from capped import GUEST, KIB, MIB, SCHEMA_COST_BYTES, Capped, checked, compact, fresh
+from capped import KIB, MIB, SCHEMA_COST_BYTES, Capped, checked, compact, fresh
+from lib.api import GUEST, Refused
 
 
 def with_patterns(patterns):

@@ -6,11 +6,12 @@ import os
 import struct
 import time
 
-from broker import DEADLINE_S, send, until
 from capped import MIB, Capped, fresh, slow
 from cases import metric
 from kafka.record.default_records import DefaultRecordBatchBuilder
-from raw import Kafka, array, batch, code, compact_array, compact_string, string, varint
+from lib.clients import send
+from lib.wait import DEADLINE_S, until
+from lib.wire.pipelined import Kafka, array, batch, code, compact_array, compact_string, string, varint
 
 DAY_MS = 86_400_000
 INVALID_REQUEST, POLICY_VIOLATION, INVALID_TRANSACTION_TIMEOUT, KAFKA_STORAGE_ERROR = 42, 44, 50, 56
@@ -80,7 +81,7 @@ class Producers(Capped):
     def test_64_mib_of_an_inflated_batch(self):
         broker = self.start()
         for codec in ("gzip", "lz4", "snappy", "zstd"):
-            broker.topic(name := fresh(), {"max.message.bytes": 4 * MIB})
+            broker.topic(name := fresh(), configs={"max.message.bytes": 4 * MIB})
             producer = broker.producer({"compression.type": codec, "message.max.bytes": 65 * MIB})
             # The framing of this record has 13 bytes.
             send(producer, name, bytes(64 * MIB - 13))
@@ -89,7 +90,7 @@ class Producers(Capped):
 
     def test_versions_of_1000000_keys(self):
         broker = self.start()
-        broker.topic("state", {"cleanup.policy": "compact", "millrace.key.version.header": "v"})
+        broker.topic("state", configs={"cleanup.policy": "compact", "millrace.key.version.header": "v"})
         errors = []
         producer = broker.producer({"linger.ms": 20, "queue.buffering.max.messages": 1_000_000, "delivery.report.only.error": True})
         for n in range(1_000_000):
@@ -138,7 +139,7 @@ class Producers(Capped):
 
     def test_16_times_the_size_of_a_large_inflated_batch(self):
         broker = self.start()
-        broker.topic("orders", {"max.message.bytes": 6 * MIB})
+        broker.topic("orders", configs={"max.message.bytes": 6 * MIB})
         producer = broker.producer({"compression.type": "zstd", "message.max.bytes": 90 * MIB})
         # Only the random part takes room in the batch.
         send(producer, "orders", os.urandom(5 * MIB).ljust(80 * MIB, b"\0"))
@@ -157,7 +158,7 @@ class Producers(Capped):
         broker = self.start()
         kafka = self.enterContext(Kafka(broker))
         for days, configs in ((7, {}), (365, {"millrace.delivery.at.max.ms": 365 * DAY_MS})):
-            broker.topic(name := fresh(), configs)
+            broker.topic(name := fresh(), configs=configs)
             # The broker reads its clock later than the test does.
             answers = kafka.produce(name, [delayed(days * DAY_MS + beyond_ms, 32) for beyond_ms in (0, int(DEADLINE_S * 1000))])
             self.assertEqual([bool(error) for error, _ in answers], [False, True])
@@ -173,7 +174,7 @@ class Producers(Capped):
         self.assertEqual(set(codes(*itertools.repeat(delayed(7 * DAY_MS, size), count))), {0})
         # A due record is delivered from behind all others, and gives its room back.
         self.assertEqual(codes(delayed(10_000, size - 74)), [0])
-        (due,) = until("the due record", lambda: broker.read("orders", count))
+        (due,) = until("the due record", lambda: broker.read("orders", start=count))
         self.assertEqual(dict(due.headers())["millrace-held-offset"], str(count).encode())
         past, last = (delayed(7 * DAY_MS, size - 74 + more) for more in (1, 0))
         self.assertEqual(count * size + len(last[1]), 4096 * MIB)

@@ -3,9 +3,10 @@
 import struct
 
 import pika
-from broker import send, until
 from capped import KIB, MIB, Capped
-from raw import Amqp, open_channel, publish, qos, short
+from lib.clients import send
+from lib.wait import until
+from lib.wire.pipelined import Amqp, open_channel, publish, qos, short
 
 QUORUM = {"x-queue-type": "quorum"}
 

@@ -4,9 +4,10 @@ import itertools
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
-from broker import DEADLINE_S, send
 from capped import CAP_BYTES, MIB, SCHEMA_COST_BYTES, Capped, checked, compact, filled, fresh, peak, register, slow
-from raw import in_parallel, varint
+from lib.clients import send
+from lib.wait import DEADLINE_S
+from lib.wire.pipelined import in_parallel, varint
 
 
 def registration(subject, text="{}"):
@@ -119,7 +120,7 @@ class Registry(Capped):
         payload = filled(MIB, "[", itertools.repeat('{"":0}'), "]").encode()
         for name in names:
             frame = broker.schema(f"{name}-value", '{"items":{"type":"object"}}')
-            broker.topic(name, {"millrace.schema.check": "payload", "max.message.bytes": 2 * MIB})
+            broker.topic(name, configs={"millrace.schema.check": "payload", "max.message.bytes": 2 * MIB})
         start = threading.Barrier(len(names))
 
         def produce(name):

@@ -6,8 +6,8 @@ import subprocess
 from pathlib import Path
 
 import yaml
-from broker import DEADLINE_S
 from capped import MIB, Capped
+from lib.wait import DEADLINE_S
 
 DEFINITIONS = Path(__file__).resolve().parents[3] / "crds" / "yaml"
 # The step that passes a bound, and the words of the refusal.

@@ -8,10 +8,11 @@ import tempfile
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from broker import DEADLINE_S, Refused
 from capped import KIB, MIB, Capped, slow
 from cases import metric
-from raw import CLOSED, Amqp, Connection, Kafka, array, code, compact_string, frame, string
+from lib.api import Refused
+from lib.wait import DEADLINE_S
+from lib.wire.pipelined import CLOSED, Amqp, Connection, Kafka, array, code, compact_string, frame, string
 
 AUTHORIZER = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:ANONYMOUS"}
 SASL = {"listener.security.protocol.map": "KAFKA:SASL_PLAINTEXT", "sasl.enabled.mechanisms": "PLAIN"}

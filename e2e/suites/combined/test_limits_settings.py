@@ -6,8 +6,10 @@ import re
 import subprocess
 from pathlib import Path
 
-from broker import DEADLINE_S, send, until
-from capped import GUEST, KIB, MIB, SCHEMA_COST_BYTES, Capped, checked, compact, filled, register
+from capped import KIB, MIB, SCHEMA_COST_BYTES, Capped, checked, compact, filled, register
+from lib.api import GUEST
+from lib.clients import send
+from lib.wait import DEADLINE_S, until
 
 REFERENCE = Path(__file__).resolve().parents[3] / "docs" / "reference" / "configuration.md"
 
@@ -52,9 +54,9 @@ class Settings(Capped):
         self.assertGreater(len(keys), 4)
         for key, (low, high) in keys.items():
             for admitted, refused in ((low, low - 1), (high, high + 1)):
-                broker.topic(key, {key: admitted})
+                broker.topic(key, configs={key: admitted})
                 with self.refused(key):
-                    broker.topic(key, {key: refused})
+                    broker.topic(key, configs={key: refused})
 
     def test_the_longest_time_of_each_broker_key_at_once(self):
         keys = times("Broker")
@@ -78,10 +80,10 @@ class Settings(Capped):
         self.pass_a_record(broker, keys | {"cleanup.policy": "compact,delete"})
         for key, high in keys.items():
             with self.subTest(key), self.refused(key):
-                broker.topic("orders", {key: high + 1})
+                broker.topic("orders", configs={key: high + 1})
 
     def pass_a_record(self, broker, configs):
-        broker.topic("orders", configs)
+        broker.topic("orders", configs=configs)
         send(broker.producer(), "orders", b"", key="key")
         self.assertEqual(len(broker.read("orders")), 1)
 

@@ -9,11 +9,12 @@ import struct
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from broker import until
-from capped import GUEST, KIB, MIB, slow
+from capped import KIB, MIB, slow
 from cases import metric
-from raw import Amqp, method, open_channel, publish, qos, short
-from test_limits_cluster import ACK, QUORUM, Cluster, await_copies, paused, ready
+from lib.api import GUEST
+from lib.wait import until
+from lib.wire.pipelined import Amqp, method, open_channel, publish, qos, short
+from test_limits_cluster import ACK, QUORUM, CappedMembers, await_copies, paused, ready
 
 FREEZER = Path("/sys/fs/cgroup/freezer")
 
@@ -23,7 +24,7 @@ def declare_exchange(channel, name, padding):
     return method(channel, 40, 10, b"\0\0" + short(name) + short("direct") + b"\2" + struct.pack(">I", len(arguments)) + arguments)
 
 
-class Bounds(Cluster):
+class Bounds(CappedMembers):
     @contextlib.contextmanager
     def stalled_log(self, broker):
         """Freezes the thread that writes the write-ahead log, as a disk that hangs does."""

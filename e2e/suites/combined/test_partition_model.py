@@ -9,8 +9,11 @@ import time
 import unittest
 from dataclasses import dataclass
 
-from broker import DEADLINE_S, PROMPT, Broker, send, until
+from cases import PROMPT
 from confluent_kafka import ShareConsumer
+from lib.clients import send
+from lib.cluster import single
+from lib.wait import DEADLINE_S, until
 
 ROUNDS, STEPS, KEYS = 4, 25, 5
 COMPACTED = {"cleanup.policy": "compact,delete", "min.cleanable.dirty.ratio": 0.01, "delete.retention.ms": 100}
@@ -33,7 +36,7 @@ class Partition:
 
     def __init__(self, broker, seed, is_compacted):
         self.broker, self.random, self.is_compacted = broker, random.Random(seed), is_compacted
-        broker.topic("t", {"segment.ms": 100} | (COMPACTED if is_compacted else {}))
+        broker.topic("t", configs={"segment.ms": 100} | (COMPACTED if is_compacted else {}))
         self.plain = broker.producer()
         self.transactional = [broker.producer({"transactional.id": name}) for name in "ab"]
         for producer in self.transactional:
@@ -182,7 +185,7 @@ class Model(unittest.TestCase):
     def run_seeds(self, is_compacted, settings):
         for seed in map(int, os.environ.get("SEEDS", "1 2").split()):
             with self.subTest(seed=seed):
-                broker = Broker(PROMPT | settings)
+                broker = single(PROMPT | settings)
                 self.addCleanup(broker.close)
                 partition = Partition(broker, seed, is_compacted)
                 for _ in range(ROUNDS):

@@ -2,18 +2,19 @@
 
 import base64
 import contextlib
-import re
 import socket
 import ssl
 import struct
 import subprocess
-from concurrent.futures import ThreadPoolExecutor
 
 import pika
-from broker import DEADLINE_S, Broker, Refused, free_port, send, until
 from confluent_kafka import Producer
+from lib.api import Refused
+from lib.clients import send
+from lib.cluster import Standalone
+from lib.ports import free_port
+from lib.wait import DEADLINE_S, until
 from test_cases_logins import Audited
-from test_limits_cluster import Member
 
 # Clients reach HAProxy from 127.0.0.1, and HAProxy reaches the broker from PROXY.
 PROXY, OTHER_CLIENT = "127.0.0.9", "127.0.0.7"
@@ -105,14 +106,13 @@ class Proxied(Audited):
 
     def test_the_address_survives_routing_by_sni_between_brokers_that_are_sources_too(self):
         settings = self.sasl_ssl() | {"millrace.sni.listeners": "KAFKA", "millrace.proxy.listeners": "KAFKA", "millrace.proxy.sources": "127.0.0.0/8"}
-        members = [Member(settings | {"node.id": n, "millrace.audit.log": self.write("audit" if n else "other", "")}) for n in range(2)]
-        brokers = ",".join(f"{n}@127.0.0.1:{member.ports['PEER']}" for n, member in enumerate(members))
+        cluster = Standalone(2, settings | {"default.replication.factor": 1})
+        cluster.settings |= {"controller.quorum.voters": cluster.peers(1), "millrace.cluster.brokers": cluster.peers(2)}
+        members = cluster.brokers
         for n, member in enumerate(members):
-            own = f"voters={brokers.split(',')[0]}\nmillrace.cluster.brokers={brokers}\nadvertised.listeners=KAFKA://b{n}.localhost:9092"
-            member.config.write_text(re.sub(r"voters=.*", own, member.config.read_text()))
-            self.addCleanup(member.close)
-        with ThreadPoolExecutor(2) as pool:
-            list(pool.map(Broker.start, members))
+            member.settings = {"millrace.audit.log": self.write("audit" if n else "other", ""), "advertised.listeners": f"KAFKA://b{n}.localhost:9092"}
+        self.addCleanup(cluster.close)
+        cluster.start()
         context = ssl.create_default_context(cafile=self.folder / "ca.crt")
         context.check_hostname = False
 

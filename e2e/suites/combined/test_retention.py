@@ -2,16 +2,18 @@
 
 import unittest
 
-from broker import PROMPT, Broker, send, until
-from cases import metric
+from cases import PROMPT, metric
 from confluent_kafka import Consumer
+from lib.clients import send
+from lib.cluster import single
+from lib.wait import until
 
 WAITING = r'millrace_share_retention_waiting_partitions\{group="g"\}'
 
 
 class Retention(unittest.TestCase):
     def test_a_gauge_names_the_group_while_retention_waits_for_its_dead_letters(self):
-        broker = Broker(PROMPT | {"auto.create.topics.enable": "false"})
+        broker = single(PROMPT | {"auto.create.topics.enable": "false"})
         self.addCleanup(broker.close)
         broker.topic("orders")
         policy = {"topics": ["orders"], "topic_prefix": "g", "dead_letter_topic": "g.dlq", "max_attempts": 1, "max_held_records": 9}
@@ -28,7 +30,7 @@ class Retention(unittest.TestCase):
         until("the parked key", lambda: broker.admin("GET", "parked/g")["keys"] == 1)
 
         broker.admin("DELETE", "topics/g.dlq")
-        broker.topic("orders", {"retention.ms": 1, "segment.ms": 1})
+        broker.topic("orders", configs={"retention.ms": 1, "segment.ms": 1})
         until("the gauge", lambda: metric(broker, WAITING) == 1)
         self.assertEqual([one.value() for one in broker.read("orders")], [b"parked"])
 
@@ -37,7 +39,7 @@ class Retention(unittest.TestCase):
         self.assertEqual([one.value() for one in broker.read("g.dlq")], [b"parked"])
 
     def test_the_unread_records_of_a_parked_key_become_dead_letters_in_a_group_at_its_limit(self):
-        broker = Broker(PROMPT)
+        broker = single(PROMPT)
         self.addCleanup(broker.close)
         broker.topic("orders")
         policy = {"topics": ["orders"], "topic_prefix": "g", "dead_letter_topic": "g.dlq", "max_attempts": 1, "max_held_records": 9}
@@ -56,7 +58,7 @@ class Retention(unittest.TestCase):
             producer.produce("orders", value, key=b"other" if n % 50 else b"k")
         self.assertEqual(producer.flush(60), 0)
 
-        broker.topic("orders", {"retention.ms": 1, "segment.ms": 1})
+        broker.topic("orders", configs={"retention.ms": 1, "segment.ms": 1})
         until("the deletion", lambda: not broker.read("orders"))
         self.assertEqual([one.value() for one in broker.read("g.dlq")], values[::50])
         self.assertEqual(broker.admin("GET", "parked/g")["keys"], 1)

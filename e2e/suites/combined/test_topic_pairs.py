@@ -5,10 +5,13 @@ import json
 import tempfile
 import time
 import unittest
-from pathlib import Path
 
-from broker import DEADLINE_S, PROMPT, Broker, Refused, event, send, until
+from cases import PROMPT
 from confluent_kafka import TIMESTAMP_LOG_APPEND_TIME
+from lib.api import Refused
+from lib.clients import event, send
+from lib.cluster import single
+from lib.wait import DEADLINE_S, until
 from pairs import Feature, table
 
 HOUR_MS = 3_600_000
@@ -22,7 +25,7 @@ class Topic:
             configs["cleanup.policy"] = "compact,delete"
         if "millrace.schema.check" in configs:
             self.frame = broker.schema(f"{name}-value", json.dumps({"type": "object"}))
-        broker.topic(name, configs)
+        broker.topic(name, configs=configs)
         consumers = [{"name": name, "accepts": [1], "group": {"id": name, "from": name, "inbox": f"{name}.inbox"}}] if "ledger" in settings else []
         if consumers or "contract" in settings:
             broker.admin("PUT", f"contracts/{name}", {"topics": [name] if "contract" in settings else [], "consumers": consumers})
@@ -153,7 +156,7 @@ def tiers(topic):
     topic.send("a")
     topic.shows("a")
     topic_id = topic.broker.admin("GET", f"topics/{topic.name}")["id"]
-    first_segment = Path(topic.broker.folder.name, f"data/partitions/{topic_id}-0/{0:020}.log")
+    first_segment = topic.broker.data / f"partitions/{topic_id}-0/{0:020}.log"
     assert first_segment.parent.exists()
     until("the local deletion", lambda: not first_segment.exists())
     assert topic.ids() == ["a"]
@@ -185,7 +188,7 @@ FEATURES = {
 class Pairs(unittest.TestCase):
     def test_topic(self):
         store = self.enterContext(tempfile.TemporaryDirectory())
-        broker = Broker(PROMPT | {"millrace.object.store.url": f"file://{store}"})
+        broker = single(PROMPT | {"millrace.object.store.url": f"file://{store}"})
         self.addCleanup(broker.close)
         problems = table(functools.partial(Topic, broker), FEATURES, [("compaction", "tiering")])
         self.assertEqual(len(problems), 0, "\n".join(["", *problems]))

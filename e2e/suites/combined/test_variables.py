@@ -3,35 +3,30 @@
 import os
 import shutil
 import subprocess
-import tempfile
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 
 import pika
-from broker import DEADLINE_S, LISTENERS, Broker, free_port, until
 from cases import Case
 from confluent_kafka import KafkaException
 from confluent_kafka.admin import AdminClient
+from lib.cluster import LISTENERS, Broker
+from lib.ports import free_port
+from lib.wait import DEADLINE_S, until
 
 SASL = {"KAFKA_LISTENER_SECURITY_PROTOCOL_MAP": "KAFKA:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT"}
 APP = {"RABBITMQ_DEFAULT_USER": "app", "RABBITMQ_DEFAULT_PASS": "pw"}
 
 
 class Container(Broker):
-    def __init__(self, number):
-        self.folder, self.ports = tempfile.TemporaryDirectory(), {name: free_port() for name in LISTENERS}
-        self.data, self.log = Path(self.folder.name, "data"), Path(self.folder.name, "log")
+    def __init__(self, number, folder):
+        super().__init__(number, folder, {name: free_port() for name in LISTENERS})
         listeners = ",".join(f"{name.replace('PEER', 'CONTROLLER')}://127.0.0.1:{port}" for name, port in self.ports.items())
         self.variables = {"KAFKA_NODE_ID": str(number), "KAFKA_LOG_DIRS": str(self.data), "KAFKA_LISTENERS": listeners}
 
     def start(self):
-        with self.log.open("w") as log:
-            self.process = subprocess.Popen([os.environ["MILLRACE"], "broker"], env=self.variables, stdout=log, stderr=log)
+        self.log.write_text("")
+        self.spawn([os.environ["MILLRACE"], "broker"], self.variables)
         until("the broker", lambda: self.is_ready() and "startup complete" in self.log.read_text())
-
-    def kill(self):
-        self.process.kill()
-        self.process.wait()
 
     def admits(self, user, password):
         try:
@@ -58,9 +53,9 @@ def start(containers, variables):
 
 class Users(Case):
     def containers(self, count, variables):
-        containers = [Container(number) for number in range(1, count + 1)]
+        containers = [Container(number, self.folder) for number in range(1, count + 1)]
         for container in containers:
-            self.addCleanup(container.close)
+            self.addCleanup(container.kill)
         voters = ",".join(f"{number}@127.0.0.1:{one.ports['PEER']}" for number, one in enumerate(containers, 1))
         start(containers, variables | {"KAFKA_CONTROLLER_QUORUM_VOTERS": voters})
         return containers
@@ -89,7 +84,7 @@ class Users(Case):
     def test_only_tokens_get_their_virtual_host_and_start_beside_no_password(self):
         (one,) = self.containers(1, APP)
         one.kill()
-        keys, conf = Path(one.folder.name, "keys.json"), Path(one.folder.name, "rabbitmq.conf")
+        keys, conf = self.folder / "keys.json", self.folder / "rabbitmq.conf"
         keys.write_text('{"keys": []}')
         tokens = f"auth_backends.1 = oauth2\nauth_oauth2.resource_server_id = mq\nauth_oauth2.jwks_uri = {keys.as_uri()}\n"
         conf.write_text(tokens)

@@ -2,8 +2,8 @@
 
 import json
 
-from capped import GUEST
 from cases import Case
+from lib.api import GUEST
 
 SCOPES = "shop=read:%2F/orders write:%2F/amq.default write:%2F/amq.topic/eu.*;audit=read:*/{sub}.*;other=read:far/*"
 
