@@ -8,12 +8,12 @@ import os
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-import servers
+from lib.servers import object_stores
 
 BLOCK_BYTES = 4 << 20
 BLOCKS = 32
 READERS = 16
-PATH = f"/{servers.BUCKET}/bare-reads"
+PATH = f"/{object_stores.BUCKET}/bare-reads"
 
 
 def mb_per_s(port: int, total_mb: int) -> float:
@@ -47,8 +47,8 @@ def signed(port: int, method: str) -> dict[str, str]:
     names, scope = ";".join(headers), f"{now[:8]}/us-east-1/s3/aws4_request"
     canonical = "\n".join([method, PATH, "", *(f"{name}:{value}" for name, value in headers.items()), "", names, "UNSIGNED-PAYLOAD"])
     text = "\n".join(["AWS4-HMAC-SHA256", now, scope, hashlib.sha256(canonical.encode()).hexdigest()])
-    key = f"AWS4{servers.S3_KEYS['AWS_SECRET_ACCESS_KEY']}".encode()
+    key = f"AWS4{object_stores.S3_KEYS['AWS_SECRET_ACCESS_KEY']}".encode()
     for part in (*scope.split("/"), text):
         key = hmac.digest(key, part.encode(), "sha256")
-    credential = f"{servers.S3_KEYS['AWS_ACCESS_KEY_ID']}/{scope}"
+    credential = f"{object_stores.S3_KEYS['AWS_ACCESS_KEY_ID']}/{scope}"
     return headers | {"Authorization": f"AWS4-HMAC-SHA256 Credential={credential}, SignedHeaders={names}, Signature={key.hex()}"}

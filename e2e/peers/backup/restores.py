@@ -6,9 +6,9 @@ import time
 from collections.abc import Iterator
 from typing import Any
 
-from brokers import Refused
+from lib.api import Refused
+from lib.wait import until
 from rig import RECORDS_PER_MB, SOURCE, Line, Rig, abench, backup, kbench, keys, result, running
-from waiting import until
 
 INTERVAL_MS = 1000
 

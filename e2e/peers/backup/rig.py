@@ -11,8 +11,8 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, NamedTuple
 
-import servers
-from brokers import Cluster
+from lib.cluster import Standalone
+from lib.servers import object_stores
 
 BIN = Path(__file__).resolve().parents[1] / "bin"
 OWN, SOURCE = "millrace.object.store.", "millrace.restore."
@@ -34,9 +34,9 @@ class Rig:
 
     def __init__(self, sizes: argparse.Namespace) -> None:
         self.sizes, self.lasting = sizes, contextlib.ExitStack()
-        self.port: int = servers.seaweedfs()
-        self.keys = servers.scratch()
-        for name, value in servers.S3_KEYS.items():
+        self.port: int = object_stores.seaweedfs()
+        self.keys = object_stores.scratch()
+        for name, value in object_stores.S3_KEYS.items():
             (self.keys / name).write_text(value)
 
     def close(self) -> None:
@@ -44,7 +44,7 @@ class Rig:
 
     def place(self, port: int | None = None) -> Settings:
         """A new path in the bucket. `port` is that of a relay."""
-        url = f"s3://{servers.BUCKET}/{uuid.uuid4().hex}"
+        url = f"s3://{object_stores.BUCKET}/{uuid.uuid4().hex}"
         return {"url": url, "endpoint": f"http://127.0.0.1:{port or self.port}", "credentials.dir": self.keys}
 
 
@@ -71,7 +71,7 @@ def started(cluster: Any) -> Iterator[Any]:
 
 @contextlib.contextmanager
 def running(size: int, settings: Settings) -> Iterator[Any]:
-    with contextlib.closing(Cluster(size, settings)) as cluster, started(cluster):
+    with contextlib.closing(Standalone(size, settings)) as cluster, started(cluster):
         yield cluster
 
 

@@ -8,10 +8,10 @@ from collections.abc import Iterator
 from typing import Any
 
 import bare_reads
-from brokers import Cluster
+from lib.cluster import Standalone
+from lib.wait import until
 from relay import Relay
 from rig import OWN, RECORDS_PER_MB, SOURCE, Line, Rig, Settings, backup, kbench, keys, result, running, started
-from waiting import until
 
 TOPIC = "kbench"
 SEGMENT_BYTES_MAX = 64 << 20
@@ -27,7 +27,7 @@ class Tiered:
         self.relay = rig.lasting.enter_context(contextlib.closing(Relay(rig.port)))
         self.place = rig.place(self.relay.port)
         settings = keys(OWN, self.place) | {"log.retention.check.interval.ms": 500}
-        self.cluster = rig.lasting.enter_context(contextlib.closing(Cluster(3, settings)))
+        self.cluster = rig.lasting.enter_context(contextlib.closing(Standalone(3, settings)))
         self.settings = self.cluster.settings
         self.segment_bytes = max(1 << 20, min(SEGMENT_BYTES_MAX, rig.sizes.tiered_mb * 10**6 // 16))
         with started(self.cluster):
@@ -41,12 +41,12 @@ class Tiered:
         self.topic_id = self.cluster.admin("GET", f"topics/{TOPIC}")["id"]
         # The deadline of a wait applies to each step of the upload.
         while (local := self.local_bytes()) > 3 * self.segment_bytes:
-            until("the deletion of local segments", lambda before=local: self.local_bytes() < before)
+            until("the deletion of local segments", lambda: self.local_bytes() < local)  # noqa: B023
         self.stored_mb = self.cluster.status()["tiering"]["bytes"] / 1e6
 
     def local_bytes(self) -> int:
         total = 0
-        for segment in self.cluster.folder.glob(f"*.data/partitions/{self.topic_id}-0/*.log"):
+        for segment in self.cluster.folder.glob(f"broker-*/partitions/{self.topic_id}-0/*.log"):
             with contextlib.suppress(FileNotFoundError):
                 total += segment.stat().st_size
         return total

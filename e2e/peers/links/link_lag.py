@@ -11,11 +11,10 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 from confluent_kafka import Consumer, TopicPartition
-from link_case import ALLOW, Link, kafka_spec
-from moving import committed
+from lib.links import ALLOW, Link, committed, kafka_spec
+from lib.wait import DEADLINE_S, until
 from rig import Line, kbench, result, running, steady
 from sides import kafka
-from waiting import DEADLINE_S, until
 
 TOPIC, GROUP = "wide-0", "readers"
 # A copied offset is capped at the mirror's end. So each partition begins with a record for each commit.

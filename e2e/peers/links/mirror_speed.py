@@ -12,17 +12,18 @@ from typing import Any
 
 from confluent_kafka import KafkaException, TopicPartition
 from confluent_kafka.admin import AdminClient, OffsetSpec
-from link_case import ALLOW, Link, kafka_spec
+from lib.links import ALLOW, Link, kafka_spec
+from lib.ports import free_port
+from lib.servers.peers import PEERS, Server, kafka_java, output
+from lib.wait import DEADLINE_S, until
 from rig import RECORDS_PER_MB, Line, kbench, result, running
 from sides import Figures, Samples, Usage, kafka, release_jvm, serving
-from sources import PEERS, Server, kafka_java, output
-from waiting import DEADLINE_S, free_port, until
 
 TOPIC, PARTITIONS = "backlog", 12
 BYTES = "org.apache.kafka.connect.converters.ByteArrayConverter"
 
 
-class MirrorMaker(Server):  # type: ignore[misc]
+class MirrorMaker(Server):
     """One worker of Kafka Connect. It outlasts the samples, so that its compiler is warm."""
 
     def __init__(self, source: Any, target: Any) -> None:

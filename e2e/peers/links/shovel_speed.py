@@ -6,12 +6,12 @@ from collections.abc import Iterator
 from functools import partial
 from typing import Any
 
-from link_case import ALLOW
+from lib.links import ALLOW
+from lib.servers.peers import Rabbit
+from lib.shovelling import Side
+from lib.wait import until
 from rig import BIN, Line, result, running
-from shovelling import Side
 from sides import Figures, Samples, Usage, serving
-from sources import Rabbit
-from waiting import until
 
 QUEUE = "backlog"
 

@@ -8,8 +8,8 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
+from lib.servers.peers import PEERS, Kafka, output
 from rig import cpu_s
-from sources import PEERS, Kafka, output
 
 Figures = dict[str, float]
 
