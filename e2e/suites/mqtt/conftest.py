@@ -1,7 +1,9 @@
+from pathlib import Path
+
 import pytest
-import targets
-from raw import Client
-from targets import NAME, fresh
+from lib import targets
+from lib.targets import NAME, fresh
+from lib.wire.mqtt import Client
 
 
 def pytest_configure(config):
@@ -11,7 +13,7 @@ def pytest_configure(config):
 
 def pytest_collection_modifyitems(items):
     """A case in known-TARGET must fail, so the list cannot go stale. A reason that starts with `sometimes` allows a pass."""
-    lines = (targets.HERE / f"known-{NAME}").read_text().splitlines() if NAME != "millrace" else []
+    lines = Path(__file__).with_name(f"known-{NAME}").read_text().splitlines() if NAME != "millrace" else []
     known = dict(line.split("\t") for line in lines if not line.startswith("#"))
     for item in items:
         if any(NAME not in mark.args for mark in item.iter_markers("only")):

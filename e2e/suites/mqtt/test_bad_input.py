@@ -1,8 +1,8 @@
 """Bad input gets the protocol's error, and then the close."""
 
-import packets
 import pytest
-from packets import AUTH, CONNACK, CONNECT, DISCONNECT, PINGREQ, PUBLISH, PUBREL, SUBACK, SUBSCRIBE, UNSUBSCRIBE, Will, frame, publish, short, string, subscribe
+from lib.wire import packets
+from lib.wire.packets import AUTH, CONNACK, CONNECT, DISCONNECT, PINGREQ, PUBLISH, PUBREL, SUBACK, SUBSCRIBE, UNSUBSCRIBE, Will, frame, publish, short, string, subscribe
 
 # The standard often leaves open whether a packet is malformed or a protocol error.
 INVALID = (0x81, 0x82)

@@ -5,9 +5,11 @@ import subprocess
 
 import paho.mqtt.client as paho
 import pytest
+from lib.ports import HOST
+from lib.targets import fresh, mosquitto_programs
+from lib.wait import DEADLINE_S
 from paho.mqtt.packettypes import PacketTypes
 from paho.mqtt.properties import Properties
-from targets import DEADLINE_S, HOST, fresh, mosquitto_programs
 
 VERSIONS = {"3.1": paho.MQTTv31, "3.1.1": paho.MQTTv311, "5": paho.MQTTv5}
 

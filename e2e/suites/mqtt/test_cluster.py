@@ -1,9 +1,9 @@
 """Clients on different brokers, and a killed broker."""
 
-import packets
 import pytest
-from packets import PUBCOMP, PUBLISH, PUBREC, PUBREL, Will
-from targets import START_DEADLINE_S, eventually
+from lib.wait import START_DEADLINE_S, eventually
+from lib.wire import packets
+from lib.wire.packets import PUBCOMP, PUBLISH, PUBREC, PUBREL, Will
 
 pytestmark = pytest.mark.only("millrace")
 

@@ -2,9 +2,9 @@
 
 import time
 
-import packets
 import pytest
-from packets import CONNACK, PUBLISH, SUBACK, Will
+from lib.wire import packets
+from lib.wire.packets import CONNACK, PUBLISH, SUBACK, Will
 
 
 def test_connack_offers_every_feature(connect):

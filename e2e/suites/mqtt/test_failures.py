@@ -10,12 +10,14 @@ import signal
 import threading
 import urllib.parse
 
-import packets
 import pytest
-import secured_cluster
-from packets import DISCONNECT, PUBACK, PUBCOMP, PUBLISH, PUBREC, PUBREL, Will
-from secured_cluster import NODES, PASSWORD, RETAINED, SESSIONS
-from targets import START_DEADLINE_S, eventually, fresh
+import secured
+from lib.cluster import PASSWORD
+from lib.targets import fresh
+from lib.wait import START_DEADLINE_S, eventually
+from lib.wire import packets
+from lib.wire.packets import DISCONNECT, PUBACK, PUBCOMP, PUBLISH, PUBREC, PUBREL, Will
+from secured import NODES, RETAINED, SESSIONS
 
 pytestmark = [pytest.mark.only("millrace"), pytest.mark.slow]
 ONE_COORDINATOR = {"millrace.mqtt.state.topic.partitions": 1}
@@ -23,20 +25,11 @@ IMPLEMENTATION_SPECIFIC_ERROR, NOT_AUTHORIZED, ADMINISTRATIVE_ACTION, PAYLOAD_FO
 
 
 @contextlib.contextmanager
-def started(tmp_path_factory, keys):
-    with secured_cluster.running(tmp_path_factory.mktemp("failures") / "main", keys) as cluster:
-        cluster.add_user("app")
-        cluster.connect(0, "first").publish("first", retain=True)
+def started(keys):
+    with secured.running(keys) as cluster:
+        secured.add_user(cluster, "app")
+        secured.connect(cluster, 0, "first").publish("first", retain=True)
         yield cluster
-
-
-@contextlib.contextmanager
-def killed(cluster, *nodes):
-    cluster.kill(*nodes)
-    try:
-        yield
-    finally:
-        cluster.start(*nodes)
 
 
 def other_than(*nodes):
@@ -52,44 +45,44 @@ class TestWithoutACoordinator:
 
     @pytest.fixture(scope="class")
     @classmethod
-    def cluster(cls, tmp_path_factory):
-        with started(tmp_path_factory, ONE_COORDINATOR | {"millrace.mqtt.state.topic.replication.factor": 1}) as cluster:
-            assert cluster.leader(SESSIONS) != cluster.leader(RETAINED)
+    def cluster(cls):
+        with started(ONE_COORDINATOR | {"millrace.mqtt.state.topic.replication.factor": 1}) as cluster:
+            assert secured.leader(cluster, SESSIONS) != secured.leader(cluster, RETAINED)
             yield cluster
 
     @pytest.mark.parametrize("loss", ["user", "permissions"])
     def test_a_revoked_user_gets_no_later_message_and_sends_no_will(self, cluster, topic, loss):
-        victim, user = cluster.leader(SESSIONS), fresh("u")
+        victim, user = secured.leader(cluster, SESSIONS), fresh("u")
         node = other_than(victim)
-        cluster.add_user(user)
-        devices = [cluster.resume(node, fresh("c"), user=user, will=Will(f"{topic}/will")).subscribe(topic, 2) for _ in range(12)]
-        publisher = cluster.connect(node, fresh("c")).subscribe(f"{topic}/will")
-        with killed(cluster, victim):
+        secured.add_user(cluster, user)
+        devices = [secured.resume(cluster, node, fresh("c"), user=user, will=Will(f"{topic}/will")).subscribe(topic, 2) for _ in range(12)]
+        publisher = secured.connect(cluster, node, fresh("c")).subscribe(f"{topic}/will")
+        with cluster.killed(victim):
             # Each connection now waits to save the packet id of this message.
             publisher.publish(topic, b"before", 2)
-            cluster.api("DELETE", f"users/{user}" if loss == "user" else f"permissions/%2F/{user}")
+            secured.api(cluster, "DELETE", f"users/{user}" if loss == "user" else f"permissions/%2F/{user}")
             publisher.publish(topic, b"after", 2)
         for device in devices:
             reason = device.ending()
             assert b"after" not in payloads(device.unread)
             assert reason in (NOT_AUTHORIZED, ADMINISTRATIVE_ACTION, None)
-        cluster.connect(node, fresh("c"), will=Will(f"{topic}/will", b"end")).drop()
+        secured.connect(cluster, node, fresh("c"), will=Will(f"{topic}/will", b"end")).drop()
         assert publisher.until(b"end") == []
 
     @pytest.mark.parametrize("coordinator", [SESSIONS, RETAINED])
     def test_a_new_virtual_host_of_the_same_name_inherits_nothing(self, cluster, topic, name, coordinator):
-        victim, vhost, user = cluster.leader(coordinator), fresh("v"), fresh("u")
+        victim, vhost, user = secured.leader(cluster, coordinator), fresh("v"), fresh("u")
         node, login = other_than(victim), f"{vhost}:{user}"
-        cluster.api("PUT", f"vhosts/{vhost}", {})
-        cluster.add_user(user, vhost)
-        device = cluster.resume(node, name, user=login, will=Will(f"{topic}/will", retain=True)).subscribe(f"{topic}/down", 2)
+        secured.api(cluster, "PUT", f"vhosts/{vhost}", {})
+        secured.add_user(cluster, user, vhost)
+        device = secured.resume(cluster, node, name, user=login, will=Will(f"{topic}/will", retain=True)).subscribe(f"{topic}/down", 2)
         device.publish(f"{topic}/state", retain=True)
-        with killed(cluster, victim):
-            cluster.api("DELETE", f"vhosts/{vhost}")
+        with cluster.killed(victim):
+            secured.api(cluster, "DELETE", f"vhosts/{vhost}")
             assert device.ending() == ADMINISTRATIVE_ACTION
-            cluster.api("PUT", f"vhosts/{vhost}", {})
-            cluster.add_user(user, vhost)
-        device = cluster.resume(node, name, user=login)
+            secured.api(cluster, "PUT", f"vhosts/{vhost}", {})
+            secured.add_user(cluster, user, vhost)
+        device = secured.resume(cluster, node, name, user=login)
         assert not device.connack.session_present
         device.subscribe(f"{topic}/#").publish(f"{topic}/last", b"end")
         assert device.until(b"end") == []
@@ -97,28 +90,28 @@ class TestWithoutACoordinator:
     @pytest.mark.parametrize("coordinator", [SESSIONS, RETAINED])
     def test_a_takeover_after_a_disconnect_sends_no_will(self, cluster, topic, name, coordinator):
         """The former connection ends slowly, because it waits to store its last message or to report its end."""
-        victim = cluster.leader(coordinator)
+        victim = secured.leader(cluster, coordinator)
         node = other_than(victim)
-        watcher, former = cluster.connect(node, fresh("c")).subscribe(topic), cluster.resume(node, name, will=Will(topic))
-        with killed(cluster, victim):
+        watcher, former = secured.connect(cluster, node, fresh("c")).subscribe(topic), secured.resume(cluster, node, name, will=Will(topic))
+        with cluster.killed(victim):
             former.send(packets.publish(5, f"{topic}/state", b"asleep", retain=True) + packets.frame(DISCONNECT))
-            device = cluster.dial(other_than(victim, node))
+            device = secured.dial(cluster, other_than(victim, node))
             device.send(packets.connect(5, name, "app", PASSWORD, clean=False, session_expiry=3600))
             if coordinator == RETAINED:
                 assert device.expect(packets.CONNACK).reason == 0
         if coordinator == SESSIONS:
             device.expect(packets.CONNACK)
-        cluster.resume(node, name).publish(topic, b"end")
+        secured.resume(cluster, node, name).publish(topic, b"end")
         assert watcher.until(b"end") == []
 
     def test_a_will_that_cannot_be_retained_does_not_follow_its_clients_next_message(self, cluster, topic, name):
-        victim = cluster.leader(RETAINED)
+        victim = secured.leader(cluster, RETAINED)
         node = other_than(victim)
-        watcher, former = cluster.connect(node, fresh("c")).subscribe(topic), cluster.resume(node, name, will=Will(topic, retain=True))
-        with killed(cluster, victim):
+        watcher, former = secured.connect(cluster, node, fresh("c")).subscribe(topic), secured.resume(cluster, node, name, will=Will(topic, retain=True))
+        with cluster.killed(victim):
             former.drop()
             # Both wait for the will. The clean start of the one that loses must not delete the queue of the other.
-            rivals = [cluster.dial(node), cluster.dial(other_than(victim, node))]
+            rivals = [secured.dial(cluster, node), secured.dial(cluster, other_than(victim, node))]
             for rival in rivals:
                 rival.send(packets.connect(5, name, "app", PASSWORD, session_expiry=3600))
             (device,) = [rival for rival in rivals if rival.expect(packets.CONNACK).reason == 0]
@@ -126,7 +119,7 @@ class TestWithoutACoordinator:
             assert watcher.payloads(2) == [b"gone", b"back"]
             device.send(packets.publish(5, topic, b"online", 1, 99, retain=True))
         assert watcher.until(b"online") == []
-        assert cluster.connect(node, fresh("c")).subscribe(topic).message().payload == b"online"
+        assert secured.connect(cluster, node, fresh("c")).subscribe(topic).message().payload == b"online"
 
 
 class Device:
@@ -146,7 +139,7 @@ class Device:
     def resume(self):
         def attempt():
             node, self.node = self.node, (self.node + 1) % len(NODES)
-            client = self.cluster.dial(node)
+            client = secured.dial(self.cluster, node)
             will = Will(f"wills/{self.name}", properties={"will_delay": 600})
             assert client.connect(self.name, "app", PASSWORD, clean=False, session_expiry=3600, will=will) == 0
             self.node = node
@@ -239,14 +232,14 @@ def event(number, source="shop"):
 class TestReplicated:
     @pytest.fixture(scope="class")
     @classmethod
-    def cluster(cls, tmp_path_factory):
-        with started(tmp_path_factory, ONE_COORDINATOR) as cluster:
+    def cluster(cls):
+        with started(ONE_COORDINATOR) as cluster:
             yield cluster
 
     def test_qos_2_outlives_the_coordinator_and_the_owner_together(self, cluster):
         with traffic(cluster) as await_progress:
             for step in (1, 2, 1):
-                coordinator = cluster.leader(SESSIONS)
+                coordinator = secured.leader(cluster, SESSIONS)
                 victims = coordinator, (coordinator + step) % len(NODES)
                 cluster.kill(*victims)
                 cluster.start(*victims)
@@ -254,72 +247,72 @@ class TestReplicated:
 
     def test_qos_2_outlives_a_frozen_coordinator_and_a_killed_broker(self, cluster):
         with traffic(cluster) as await_progress:
-            frozen = cluster.leader(SESSIONS)
+            frozen = secured.leader(cluster, SESSIONS)
             victim = other_than(frozen)
-            cluster.processes[frozen].send_signal(signal.SIGSTOP)
+            cluster.brokers[frozen].process.send_signal(signal.SIGSTOP)
             try:
                 cluster.kill(victim)
                 cluster.start(victim)
-                eventually(lambda: cluster.leader(SESSIONS, victim) != frozen, START_DEADLINE_S)
+                eventually(lambda: secured.leader(cluster, SESSIONS, victim) != frozen, START_DEADLINE_S)
             finally:
-                cluster.processes[frozen].send_signal(signal.SIGCONT)
+                cluster.brokers[frozen].process.send_signal(signal.SIGCONT)
             await_progress()
 
     def test_a_rolling_restart_loses_nothing_and_sends_no_delayed_will(self, cluster, name):
-        cluster.resume(0, name).subscribe("wills/+").disconnect()
+        secured.resume(cluster, 0, name).subscribe("wills/+").disconnect()
         with traffic(cluster) as await_progress:
             for node in NODES:
-                cluster.stop(node)
+                cluster.brokers[node].stop()
                 await_progress()
                 cluster.start(node)
                 await_progress()
-        watcher = cluster.resume(0, name)
+        watcher = secured.resume(cluster, 0, name)
         watcher.publish("wills/last", b"end")
         assert watcher.until(b"end") == []
 
     def test_subscribers_and_wills_go_on_during_a_disk_alarm_and_the_death_of_a_broker(self, cluster, topic, name):
         key, disk = "millrace.disk.free.limit.bytes", shutil.disk_usage(cluster.folder)
-        cluster.resume(0, name).subscribe(f"{topic}/#", 2).disconnect()
-        publisher = cluster.connect(0, fresh("c"))
+        secured.resume(cluster, 0, name).subscribe(f"{topic}/#", 2).disconnect()
+        publisher = secured.connect(cluster, 0, fresh("c"))
         publisher.publish(f"{topic}/state", b"queued", 2, retain=True)
-        cluster.connect(1, fresh("c"), will=Will(f"{topic}/will", retain=True))
-        cluster.stop(2)
-        cluster.keys[key] = (disk.free + disk.total) // 2
+        secured.connect(cluster, 1, fresh("c"), will=Will(f"{topic}/will", retain=True))
+        cluster.brokers[2].stop()
+        cluster.settings[key] = (disk.free + disk.total) // 2
         cluster.start(2)
-        del cluster.keys[key]
+        del cluster.settings[key]
         try:
-            eventually(lambda: any(node["disk_free_alarm"] for node in cluster.api("GET", "nodes")))
+            eventually(lambda: any(node["disk_free_alarm"] for node in secured.api(cluster, "GET", "nodes")))
             port = publisher.socket.getsockname()[1]
 
             def is_blocked():
                 publisher.publish(fresh("t"), qos=0)
-                return [one for one in cluster.api("GET", "connections") if one["peer_port"] == port and one["state"] == "blocked"]
+                return [one for one in secured.api(cluster, "GET", "connections") if one["peer_port"] == port and one["state"] == "blocked"]
 
             eventually(is_blocked)
             publisher.send(packets.publish(5, f"{topic}/state", b"blocked", 1, 99, retain=True))
-            with killed(cluster, 1):
-                assert cluster.resume(0, name).payloads(2) == [b"queued", b"gone"]
-                assert cluster.connect(2, fresh("c")).subscribe(f"{topic}/+").payloads(2) == [b"queued", b"gone"]
+            with cluster.killed(1):
+                assert secured.resume(cluster, 0, name).payloads(2) == [b"queued", b"gone"]
+                assert secured.connect(cluster, 2, fresh("c")).subscribe(f"{topic}/+").payloads(2) == [b"queued", b"gone"]
         finally:
-            cluster.stop(2)
+            cluster.brokers[2].stop()
             cluster.start(2)
         assert publisher.expect(PUBACK).reason == 0
-        assert cluster.connect(1, fresh("c")).subscribe(f"{topic}/state").message().payload == b"blocked"
+        assert secured.connect(cluster, 1, fresh("c")).subscribe(f"{topic}/state").message().payload == b"blocked"
 
     @pytest.fixture
     def group(self, request, cluster, topic, name):
         """A shared subscription whose queue has a contract, and the ledger `NAME@1`."""
         queue = f"mqtt-share-{name}/{topic}"
         path = urllib.parse.quote(queue, safe="")
-        cluster.api("PUT", f"queues/%2F/{path}", {"durable": True, "arguments": {"x-queue-type": "quorum"}})
-        cluster.api("POST", f"bindings/%2F/e/amq.topic/q/{path}", {"routing_key": topic})
+        secured.api(cluster, "PUT", f"queues/%2F/{path}", {"durable": True, "arguments": {"x-queue-type": "quorum"}})
+        secured.api(cluster, "POST", f"bindings/%2F/e/amq.topic/q/{path}", {"routing_key": topic})
         consumers = [{"name": name, "accepts": [1], "queue": queue, "external": getattr(request, "param", None) == "external"}]
         rules = {"queues": [queue], "source_prefixes": ["shop"], "optional": ["subject", "occurredAt"]}
-        cluster.admin("PUT", f"contracts/{name}", rules | {"consumers": consumers})
+        secured.admin(cluster, "PUT", f"contracts/{name}", rules | {"consumers": consumers})
         return f"$share/{name}/{topic}"
 
     def test_a_contract_refuses_a_message_before_it_is_retained(self, cluster, topic, group):
-        publisher, old = cluster.connect(0, fresh("c")), cluster.connect(1, fresh("c"), version=4)
+        publisher, old = secured.connect(cluster, 0, fresh("c")), secured.connect(cluster, 1, fresh("c"), version=4)
         publisher.publish(topic, event(1), retain=True)
         for qos, kind in (1, PUBACK), (2, PUBREC):
             publisher.send(packets.publish(5, topic, event(2, "billing"), qos, 99, retain=True))
@@ -327,24 +320,24 @@ class TestReplicated:
         old.send(packets.publish(4, topic, b"no event", 1, 99, retain=True))
         old.ending()
         assert old.unread == []
-        assert cluster.connect(2, fresh("c")).subscribe(topic).message().payload == event(1)
+        assert secured.connect(cluster, 2, fresh("c")).subscribe(topic).message().payload == event(1)
 
     def test_a_ledger_drops_copies_over_the_death_of_a_broker(self, cluster, topic, group):
-        publisher, member = cluster.connect(0, fresh("c")), cluster.connect(1, fresh("c")).subscribe(group, 2)
+        publisher, member = secured.connect(cluster, 0, fresh("c")), secured.connect(cluster, 1, fresh("c")).subscribe(group, 2)
         for number in (1, 1, 2):
             publisher.publish(topic, event(number), 2)
         assert member.message().payload == event(1)
         assert member.expect(PUBLISH).payload == event(2)
-        eventually(lambda: cluster.request("ADMIN", "GET", f"/v1/ledgers/{group.split('/')[1]}@1/receipt?source=shop&id=1", None))
-        with killed(cluster, 1):
-            member = cluster.connect(2, fresh("c")).subscribe(group, 2)
+        eventually(lambda: cluster.admin("GET", f"ledgers/{group.split('/')[1]}@1/receipt?source=shop&id=1"))
+        with cluster.killed(1):
+            member = secured.connect(cluster, 2, fresh("c")).subscribe(group, 2)
             assert member.message().payload == event(2)
             for number in (1, 2, 3):
                 publisher.publish(topic, event(number), 2)
             assert member.until(event(3)) == []
 
     def test_a_ledger_takes_no_dropped_message_for_done(self, cluster, topic, group):
-        publisher, small = cluster.connect(0, fresh("c")), cluster.connect(1, fresh("c"), maximum_packet_size=1000).subscribe(group, 1)
+        publisher, small = secured.connect(cluster, 0, fresh("c")), secured.connect(cluster, 1, fresh("c"), maximum_packet_size=1000).subscribe(group, 1)
         publisher.publish(topic, event(1), user=[("padding", "x" * 1000)])
         publisher.publish(topic, event(2))
         assert small.message().payload == event(2)
@@ -353,11 +346,11 @@ class TestReplicated:
 
     @pytest.mark.parametrize("group", ["external"], indirect=True)
     def test_a_ledger_names_the_intent_beside_the_properties_of_the_publisher(self, cluster, topic, group):
-        member = cluster.connect(1, fresh("c")).subscribe(group, 1)
-        cluster.connect(0, fresh("c")).publish(topic, event(1), user=[("millrace-intent", "forged"), ("site", "a")])
+        member = secured.connect(cluster, 1, fresh("c")).subscribe(group, 1)
+        secured.connect(cluster, 0, fresh("c")).publish(topic, event(1), user=[("millrace-intent", "forged"), ("site", "a")])
         site, (name, intent) = member.message().properties["user"]
         assert (site, name) == (("site", "a"), "millrace-intent")
         assert intent != "forged"
 
     def test_a_ledger_refuses_a_subscription_with_qos_0(self, cluster, group):
-        assert cluster.connect(0, fresh("c")).try_subscribe([(group, 0), (group, 1)]) == [IMPLEMENTATION_SPECIFIC_ERROR, 1]
+        assert secured.connect(cluster, 0, fresh("c")).try_subscribe([(group, 0), (group, 1)]) == [IMPLEMENTATION_SPECIFIC_ERROR, 1]

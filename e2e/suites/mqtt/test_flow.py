@@ -2,9 +2,9 @@
 
 import time
 
-import packets
 import pytest
-from packets import PUBACK, PUBLISH
+from lib.wire import packets
+from lib.wire.packets import PUBACK, PUBLISH
 
 PROPERTIES = {
     "payload_format": 1,

@@ -1,7 +1,7 @@
 """Sessions of which an import of RabbitMQ's definitions has brought only the queues."""
 
 import pytest
-from targets import eventually
+from lib.wait import eventually
 
 pytestmark = pytest.mark.only("millrace")
 

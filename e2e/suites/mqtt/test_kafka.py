@@ -3,18 +3,19 @@
 import subprocess
 from collections import defaultdict
 
-import cluster
-import packets
 import pytest
 from confluent_kafka import OFFSET_BEGINNING, Consumer, TopicPartition
-from targets import DEADLINE_S, HOST
+from lib.ports import HOST
+from lib.program import binary
+from lib.wait import DEADLINE_S
+from lib.wire import packets
 
 pytestmark = pytest.mark.only("millrace")
 PARTITIONS, DEVICES, MESSAGES = 4, 9, 40
 
 
 def test_each_device_keeps_its_order_in_one_partition(connect, target, topic):
-    command = [cluster.binary(), "topic", "put", topic, "--partitions", str(PARTITIONS), "--admin", f"{HOST}:{target.port('admin')}"]
+    command = [binary(), "topic", "put", topic, "--partitions", str(PARTITIONS), "--admin", f"{HOST}:{target.port('admin')}"]
     subprocess.run(command, check=True)
     target.declare(topic, f"{topic}.#", {"x-queue-type": "stream", "x-topic": topic})
     target.await_everywhere(f"bindings/{target.vhost}/e/amq.topic/q/{topic}")

@@ -1,12 +1,12 @@
 """Millrace's limits, on one broker with small values. The last admitted item passes, and the next gets the reason."""
 
-import os
 
-import packets
 import pytest
-import targets
-from packets import DISCONNECT, PUBACK, SUBACK
-from targets import eventually, fresh
+from lib import targets
+from lib.targets import fresh
+from lib.wait import eventually
+from lib.wire import packets
+from lib.wire.packets import DISCONNECT, PUBACK, SUBACK
 
 pytestmark = [pytest.mark.only("millrace"), pytest.mark.slow]
 LIMITS = {"connections.max": 8, "sessions.max": 3, "subscriptions.max": 3, "retained.max": 3, "retained.max.bytes": 3000, "packet.max.bytes": 100_000}
@@ -17,7 +17,7 @@ QUOTA_EXCEEDED = 0x97
 @pytest.fixture(scope="module")
 def target(tmp_path_factory):
     config = {f"millrace.mqtt.{key}": value for key, value in LIMITS.items()}
-    with targets.millrace(tmp_path_factory.mktemp("limits"), int(os.environ["PORT_OFFSET"]) + 10, 1, config) as target:
+    with targets.millrace(tmp_path_factory.mktemp("limits"), 1, config) as target:
         yield target
 
 

@@ -4,11 +4,14 @@ import contextlib
 import urllib.error
 import urllib.parse
 
-import packets
 import pika
 import pytest
-from packets import DISCONNECT, SUBACK, Will
-from targets import HOST, NAME, eventually, fresh
+from lib.api import Refused
+from lib.ports import HOST
+from lib.targets import NAME, fresh
+from lib.wait import eventually
+from lib.wire import packets
+from lib.wire.packets import DISCONNECT, SUBACK, Will
 
 pytestmark = pytest.mark.only("millrace", "rabbitmq")
 
@@ -27,7 +30,7 @@ def user(target):
     user = fresh("u")
     target.api("PUT", f"users/{user}", {"password": "guest", "tags": ""})
     yield user
-    with contextlib.suppress(urllib.error.HTTPError):
+    with contextlib.suppress(Refused):
         target.api("DELETE", f"users/{user}")
 
 

@@ -3,7 +3,7 @@
 import time
 
 import pytest
-from raw import NO_RETAINED, RETAIN_AS_PUBLISHED, RETAINED_IF_NEW
+from lib.wire.mqtt import NO_RETAINED, RETAIN_AS_PUBLISHED, RETAINED_IF_NEW
 
 
 @pytest.fixture

@@ -3,59 +3,39 @@
 import contextlib
 import os
 import ssl
-import subprocess
 
-import cluster
-import packets
 import pytest
-import raw
-import targets
-from packets import AUTH, DISCONNECT
-from provider import Provider
-from targets import HOST, eventually, fresh
+from lib import targets
+from lib.cluster import LISTENERS, Standalone
+from lib.servers.provider import Provider
+from lib.targets import fresh
+from lib.wait import eventually
+from lib.wire import mqtt as raw
+from lib.wire import packets
+from lib.wire.packets import AUTH, DISCONNECT
 from test_clients import Paho
 
 pytestmark = [pytest.mark.only("millrace"), pytest.mark.slow]
-OFFSET = int(os.environ["PORT_OFFSET"]) + 10
 METHOD = "OAUTH2-JWT"
 RE_AUTHENTICATE, PROTOCOL_ERROR, BAD_LOGIN, NOT_AUTHORIZED, BAD_METHOD, MAXIMUM_CONNECT_TIME = 0x19, 0x82, 0x86, 0x87, 0x8C, 0xA0
 EVERYTHING = ("configure:*/*", "write:*/*/*", "read:*/*/*")
 
 
 @contextlib.contextmanager
-def configured(folder, provider, keys):
+def configured(provider, keys):
     """Local mode takes no keys of security, so this broker starts from a file."""
-    ports = {"kafka": 9092, "peer": 7644, "admin": 9644, "amqp": 5672, "management": 15672, "mqtt": 1883, "mqtts": 8883}
-    ports = {name: port + OFFSET for name, port in ports.items()}
-    fixed = {
-        "node.id": 0,
-        "cluster.id": "secured",
-        "listeners": ",".join(f"{name.upper()}://{HOST}:{port}" for name, port in ports.items()),
-        "controller.quorum.voters": f"0@{HOST}:{ports['peer']}",
-        "log.dirs": folder / "data",
-        "millrace.amqp.guest.loopback": "true",
-        "ssl.keystore.type": "PEM",
-        "ssl.keystore.location": provider.folder / "server.pem",
-        "ssl.truststore.type": "PEM",
-        "ssl.truststore.location": provider.folder / "ca.crt",
-        "listener.name.mqtts.ssl.client.auth": "requested",
-        "ssl.principal.mapping.rules": "RULE:^CN=([^,]+),O=Shop$/$1/L",
-    }
-    (folder / "broker.properties").write_text("".join(f"{key}={value}\n" for key, value in (fixed | provider.settings | keys).items()))
-    with subprocess.Popen([cluster.binary(), "broker", "--config", folder / "broker.properties"]) as broker:
-        try:
-            target = targets.Target(ports)
-            for user in "app", "certified":
-                eventually(lambda: target.api("PUT", f"users/{user}", {"password_hash": "", "tags": ""}) is None, targets.START_DEADLINE_S)  # noqa: B023
-                target.permit("%2F", user)
-            yield target
-        finally:
-            broker.kill()
+    certificates = {"listener.name.mqtts.ssl.client.auth": "requested", "ssl.principal.mapping.rules": "RULE:^CN=([^,]+),O=Shop$/$1/L"}
+    with Standalone(1, provider.tls_settings | certificates | provider.settings | keys, (*LISTENERS, "MQTT", "MQTTS")) as cluster:
+        target = targets.Millrace(cluster)
+        for user in "app", "certified":
+            target.api("PUT", f"users/{user}", {"password_hash": "", "tags": ""})
+            target.permit("%2F", user)
+        yield target
 
 
 def test_paho_uses_tls_on_tcp_and_on_websockets(tmp_path, topic):
-    with targets.millrace(tmp_path, OFFSET, 1, None, "--tls") as target:
-        admin = target.local.data / "users/admin"
+    with targets.millrace(tmp_path, 1, None, "--tls") as target:
+        admin = target.cluster.data / "users/admin"
         options = {"login": ("admin", (admin / "password").read_text().strip()), "ca": str(admin / "ca.crt")}
         clients = [Paho(target, "5", transport, **options) for transport in ("tcp", "websockets")]
         for client in clients:
@@ -74,8 +54,8 @@ def provider(tmp_path_factory):
 
 
 @pytest.fixture(scope="class")
-def secured(tmp_path_factory, provider):
-    with configured(tmp_path_factory.mktemp("secured"), provider, {"millrace.mqtt.certificate.login": "true"}) as target:
+def secured(provider):
+    with configured(provider, {"millrace.mqtt.certificate.login": "true"}) as target:
         yield target
 
 
@@ -221,5 +201,5 @@ class TestDefaultVhosts:
 
 
 def test_a_certificate_is_no_login_by_default(tmp_path, provider):
-    with configured(tmp_path, provider, {}) as target:
+    with configured(provider, {}) as target:
         assert with_certificate(target, provider, "client").connack.reason == BAD_LOGIN

@@ -2,9 +2,9 @@
 
 import time
 
-import packets
 import pytest
-from packets import PUBACK, PUBCOMP, PUBLISH, PUBREC, PUBREL
+from lib.wire import packets
+from lib.wire.packets import PUBACK, PUBCOMP, PUBLISH, PUBREC, PUBREL
 
 versions = pytest.mark.parametrize("version", [4, 5])
 

@@ -1,9 +1,9 @@
 """Shared subscriptions. Mosquitto is the reference."""
 
-import packets
 import pytest
-from packets import PUBLISH
-from targets import eventually
+from lib.wait import eventually
+from lib.wire import packets
+from lib.wire.packets import PUBLISH
 
 
 def collect(members, count):

@@ -1,7 +1,7 @@
 """Which subscription gets which message."""
 
 import pytest
-from raw import NO_LOCAL
+from lib.wire.mqtt import NO_LOCAL
 
 TOPICS = ["T", "T/", "T/a", "T/A", "T/a/", "T/a/b", "T/a/b/c", "T//b", "T/x/b", "T/ü ß"]
 MATCHES = {

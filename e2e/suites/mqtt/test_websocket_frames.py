@@ -3,10 +3,11 @@
 import socket
 import struct
 
-import packets
 import pytest
-from packets import CONNACK, PUBLISH, SUBACK
-from targets import DEADLINE_S, HOST
+from lib.ports import HOST
+from lib.wait import DEADLINE_S
+from lib.wire import packets
+from lib.wire.packets import CONNACK, PUBLISH, SUBACK
 
 pytestmark = pytest.mark.only("millrace", "rabbitmq")
 CONTINUATION, TEXT, BINARY, CLOSE, PING, PONG = 0, 1, 2, 8, 9, 10

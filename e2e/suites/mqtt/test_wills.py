@@ -2,9 +2,9 @@
 
 import time
 
-import packets
 import pytest
-from packets import Will
+from lib.wire import packets
+from lib.wire.packets import Will
 
 
 @pytest.fixture
