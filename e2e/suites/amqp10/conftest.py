@@ -1,7 +1,7 @@
 import pytest
-import targets
-from targets import NAME, fresh
-from wire import FROM_FIRST, Connection
+from lib import targets
+from lib.targets import NAME, fresh
+from lib.wire.amqp10_links import FROM_FIRST, Connection
 
 
 def pytest_configure(config):

@@ -3,8 +3,8 @@
 import struct
 
 import pytest
-from amqp10 import ANNOTATIONS, ATTACH, BEGIN, CLOSE, DATA, DETACH, END, FLOW, HEADER, SASL_MECHANISMS, SASL_OUTCOME, SOURCE, TARGET, TRANSFER, section
-from wire import ACCEPTED, AMQP_HEADER, REJECTED, SASL_HEADER, composite, message, symbol, typed
+from lib.wire.amqp10 import ANNOTATIONS, ATTACH, BEGIN, CLOSE, DATA, DETACH, END, FLOW, HEADER, SASL_MECHANISMS, SASL_OUTCOME, SOURCE, TARGET, TRANSFER, section
+from lib.wire.amqp10_links import ACCEPTED, AMQP_HEADER, REJECTED, SASL_HEADER, composite, message, symbol, typed
 
 pytestmark = pytest.mark.own
 BODY = section(DATA, typed(b"body"))

@@ -6,19 +6,21 @@ import random
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-import tls_cluster
-from amqp10 import ANNOTATIONS, APPLICATION_PROPERTIES, CLOSE, DATA, END, FLOW, HEADER, PROPERTIES, SEQUENCE, VALUE, bare, section
-from targets import START_DEADLINE_S, eventually
-from tls_cluster import PASSWORD, VHOST, event
-from wire import ACCEPTED, FROM_FIRST, MODIFIED, REJECTED, RELEASED, Connection, Ended, by_symbol, message, typed
+from lib import targets
+from lib.clients import event
+from lib.cluster import PASSWORD
+from lib.targets import VHOST
+from lib.wait import START_DEADLINE_S, eventually
+from lib.wire.amqp10 import ANNOTATIONS, APPLICATION_PROPERTIES, CLOSE, DATA, END, FLOW, HEADER, PROPERTIES, SEQUENCE, VALUE, bare, section
+from lib.wire.amqp10_links import ACCEPTED, FROM_FIRST, MODIFIED, REJECTED, RELEASED, Connection, Ended, by_symbol, message, typed
 
 pytestmark = [pytest.mark.own, pytest.mark.slow]
 SCHEMA = {"format": "JSON", "compatibility": "NONE", "versions": [{"text": '{"type": "object", "required": ["cents"]}'}]}
 
 
 @pytest.fixture(scope="class")
-def secured(tmp_path_factory):
-    with tls_cluster.running(tmp_path_factory.mktemp("secured")) as started:
+def secured():
+    with targets.with_tls() as started:
         yield started
 
 
@@ -32,7 +34,7 @@ def log_in():
     with contextlib.ExitStack() as stack:
 
         def log_in(target, user, broker=0, has_tls=True):
-            connection = Connection(target.port("amqps", broker), target.tls) if has_tls else Connection(target.port("amqp", broker))
+            connection = Connection(target.port("amqps", broker), target.cluster.tls) if has_tls else Connection(target.port("amqp", broker))
             stack.callback(connection.drop)
             assert connection.log_in(user, PASSWORD) == 0
             connection.open(None)
@@ -308,7 +310,7 @@ def test_a_standby_and_a_restored_queue_have_the_originals_and_the_annotations(t
             assert sorted(bare(delivery.encoded) for delivery in deliveries) == sorted(map(bare, originals())), kind
             assert [delivery["annotation:x-note"] for delivery in deliveries].count("kept") == (kind == "quorum")
 
-    with tls_cluster.with_standby(tmp_path) as (primary, standby):
+    with targets.with_standby(tmp_path) as (primary, standby):
         user = primary.new_user()
         queues = {kind: primary.new_queue(kind) for kind in ("classic", "quorum", "stream")}
         session = log_in(primary, user).session()

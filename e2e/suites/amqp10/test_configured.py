@@ -5,40 +5,39 @@ import os
 import shutil
 import socket
 import ssl
-import subprocess
 import time
 
-import cluster
 import pytest
-import targets
-from amqp10 import CLOSE, END, FLOW, TRANSFER
-from targets import HERE, HOST, START_DEADLINE_S, eventually
-from wire import ACCEPTED, MODIFIED, by_symbol, message
+from lib import targets
+from lib.cluster import LISTENERS, Standalone
+from lib.servers.provider import Provider
+from lib.wait import eventually
+from lib.wire.amqp10 import CLOSE, END, FLOW, TRANSFER
+from lib.wire.amqp10_links import ACCEPTED, MODIFIED, by_symbol, message
 
 pytestmark = [pytest.mark.own, pytest.mark.slow]
-OFFSET = int(os.environ["PORT_OFFSET"]) + 10
-PORTS = {name: port + OFFSET for name, port in {"plaintext": 9092, "peer": 7644, "admin": 9644, "amqp": 5672, "amqps": 5671, "management": 15672}.items()}
 
 
-@contextlib.contextmanager
-def configured(folder, keys):
-    ports = {name: port for name, port in PORTS.items() if name != "amqps" or "ssl.keystore.location" in keys}
-    fixed = {
-        "node.id": 0,
-        "cluster.id": "configured",
-        "listeners": ",".join(f"{name.upper()}://{HOST}:{port}" for name, port in ports.items()),
-        "controller.quorum.voters": f"0@{HOST}:{ports['peer']}",
-        "log.dirs": folder / "data",
-        "millrace.amqp.guest.loopback": "true",
-    }
-    (folder / "broker.properties").write_text("".join(f"{key}={value}\n" for key, value in (fixed | keys).items()))
-    with subprocess.Popen([cluster.binary(), "broker", "--config", folder / "broker.properties"]) as broker:
-        try:
-            target = targets.Target(ports)
-            eventually(lambda: target.api("GET", "vhosts"), START_DEADLINE_S)
-            yield target, broker
-        finally:
-            broker.terminate()
+@pytest.fixture(scope="module")
+def provider(tmp_path_factory):
+    return Provider(tmp_path_factory.mktemp("credentials"))
+
+
+@pytest.fixture
+def configured(provider):
+    """Runs a broker with these keys for the length of a block, always on the same data."""
+
+    @contextlib.contextmanager
+    def configured(keys):
+        broker.settings = keys
+        cluster.start()
+        yield targets.Millrace(cluster), broker.process
+        broker.stop()
+
+    with contextlib.closing(Standalone(1, provider.tls_settings, (*LISTENERS, "AMQPS"))) as cluster:
+        (broker,) = cluster.brokers
+        yield configured
+        print(cluster.tails())
 
 
 def opened(connection, *login, **options):
@@ -47,18 +46,12 @@ def opened(connection, *login, **options):
     return connection
 
 
-@pytest.fixture
-def credentials(tmp_path):
-    subprocess.run([HERE.parent / "credentials", tmp_path / "credentials"], check=True)
-    return tmp_path / "credentials"
-
-
-def test_an_alarm_stops_the_publishers_of_a_connection_and_not_its_consumers(tmp_path, dial):
-    with configured(tmp_path, {}) as (target, _):
+def test_an_alarm_stops_the_publishers_of_a_connection_and_not_its_consumers(configured, dial, tmp_path):
+    with configured({}) as (target, _):
         session = opened(dial(target)).session()
         session.manage("PUT", "/queues/q", {})
         session.sender("/queues/q").fill([message(b"before")])
-    with configured(tmp_path, {"millrace.disk.free.limit.bytes": 2 * shutil.disk_usage(tmp_path).total}) as (target, _):
+    with configured({"millrace.disk.free.limit.bytes": 2 * shutil.disk_usage(tmp_path).total}) as (target, _):
         connection = opened(dial(target))
         publishing, consuming = connection.session(), connection.session()
         sender = publishing.sender("/queues/q")
@@ -70,37 +63,36 @@ def test_an_alarm_stops_the_publishers_of_a_connection_and_not_its_consumers(tmp
         assert [shown["state"] for shown in target.api("GET", "connections")] == ["blocked"]
 
 
-def test_a_silent_client_is_closed_and_a_stopping_broker_says_so(tmp_path, dial):
-    with configured(tmp_path, {"millrace.amqp.heartbeat.s": 2}) as (target, broker):
+def test_a_silent_client_is_closed_and_a_stopping_broker_says_so(configured, dial):
+    with configured({"millrace.amqp.heartbeat.s": 2}) as (target, broker):
         silent = opened(dial(target))
         assert (silent.opened[4], silent.ending().what) == (1000, (CLOSE, "amqp:resource-limit-exceeded"))
-    with configured(tmp_path, {}) as (target, broker):
+    with configured({}) as (target, broker):
         connection = opened(dial(target))
         broker.terminate()
         assert "shutdown" in connection.ending().description
 
 
-def test_a_certificate_is_a_login(tmp_path, dial, credentials):
-    keys = {"keystore.type": "PEM", "keystore.location": credentials / "server.pem", "truststore.type": "PEM", "truststore.location": credentials / "ca.crt"}
-    with configured(tmp_path, {f"ssl.{key}": value for key, value in keys.items()} | {"listener.name.amqps.ssl.client.auth": "requested"}) as (target, _):
+def test_a_certificate_is_a_login(configured, dial, provider):
+    credentials = provider.folder
+    with configured({"listener.name.amqps.ssl.client.auth": "requested"}) as (target, _):
         user = "CN=Certified,O=Shop"
         target.api("PUT", f"users/{user}", {"password_hash": "", "tags": ""})
         target.permit("%2F", user)
         context = ssl.create_default_context(cafile=credentials / "ca.crt")
         context.load_cert_chain(credentials / "client.pem")
-        session = opened(dial(targets.Target({"amqp": PORTS["amqps"]}), tls=context), mechanism="EXTERNAL").session()
+        session = opened(dial(targets.Target([{"AMQP": target.port("amqps")}]), tls=context), mechanism="EXTERNAL").session()
         session.manage("PUT", "/queues/q", {})
         body = os.urandom(1_000_000)
         assert session.sender("/queues/q").publish(message(body, user_id=user.encode()))[0] == ACCEPTED
         assert session.receiver("/queues/q").take(1)[0].body == body
 
 
-def test_a_renewed_token_outlives_the_first(tmp_path, dial, credentials):
+def test_a_renewed_token_outlives_the_first(configured, dial, provider):
     def token(seconds, key="issuer"):
-        return subprocess.check_output([HERE.parent / "secured/token", str(seconds), key], env={**os.environ, "CREDENTIALS": str(credentials)})
+        return provider.token("app", seconds=seconds, key=key).encode()
 
-    provider = {"jwks.endpoint.url": (credentials / "jwks.json").as_uri(), "expected.issuer": "suite", "expected.audience": "brokers", "clock.skew.seconds": 0}
-    with configured(tmp_path, {f"sasl.oauthbearer.{key}": value for key, value in provider.items()}) as (target, _):
+    with configured(provider.login_settings | {"sasl.oauthbearer.clock.skew.seconds": 0}) as (target, _):
         target.api("PUT", "users/app", {"password_hash": "", "tags": ""})
         target.permit("%2F", "app")
         eventually(lambda: dial(target).log_in("app", token(3600).decode()) == 0)
@@ -114,8 +106,8 @@ def test_a_renewed_token_outlives_the_first(tmp_path, dial, credentials):
         assert renewed.ending().what == (CLOSE, "amqp:unauthorized-access")
 
 
-def test_a_slow_reader_of_a_large_message_is_not_idle(tmp_path, dial):
-    with configured(tmp_path, {"millrace.amqp.heartbeat.s": 3}) as (target, _):
+def test_a_slow_reader_of_a_large_message_is_not_idle(configured, dial):
+    with configured({"millrace.amqp.heartbeat.s": 3}) as (target, _):
         connection = opened(dial(target))
         connection.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 65536)
         session = connection.session()
@@ -129,8 +121,8 @@ def test_a_slow_reader_of_a_large_message_is_not_idle(tmp_path, dial):
             time.sleep(0.1 * (time.monotonic() < slow_until))
 
 
-def test_the_annotations_of_one_disposition_are_bounded(tmp_path, dial):
-    with configured(tmp_path, {}) as (target, _):
+def test_the_annotations_of_one_disposition_are_bounded(configured, dial):
+    with configured({}) as (target, _):
         connection = opened(dial(target))
         session = connection.session()
         session.manage("PUT", "/queues/q", {})

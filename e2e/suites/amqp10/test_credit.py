@@ -1,9 +1,9 @@
 """Link credit and session windows."""
 
 import pytest
-from amqp10 import FLOW, TRANSFER
-from targets import eventually
-from wire import ACCEPTED, FROM_FIRST, message
+from lib.wait import eventually
+from lib.wire.amqp10 import FLOW, TRANSFER
+from lib.wire.amqp10_links import ACCEPTED, FROM_FIRST, message
 
 
 def numbered(count, size=0):

@@ -2,13 +2,15 @@
 
 import subprocess
 
-import cluster
 import pika
 import pytest
-from amqp10 import ANNOTATIONS, DATA, section
 from confluent_kafka import OFFSET_BEGINNING, Consumer, Producer, TopicPartition
-from targets import DEADLINE_S, HOST, fresh
-from wire import FROM_FIRST, by_symbol, message, named_filter, typed
+from lib.ports import HOST
+from lib.program import binary
+from lib.targets import fresh
+from lib.wait import DEADLINE_S
+from lib.wire.amqp10 import ANNOTATIONS, DATA, section
+from lib.wire.amqp10_links import FROM_FIRST, by_symbol, message, named_filter, typed
 
 ORDERS = [("eu", 5, "order.new"), ("us", 50, "order.new"), ("eu", 500, "order.paid"), ("apac", 7, "refund")]
 
@@ -86,7 +88,7 @@ def test_expressions_see_a_message_of_amqp_0_9_1_as_it_is_delivered(target, sess
 @pytest.fixture
 def topic(target):
     name = fresh("t")
-    subprocess.run([cluster.binary(), "topic", "put", name, "--partitions", "3", "--admin", f"{HOST}:{target.port('admin')}"], check=True)
+    subprocess.run([binary(), "topic", "put", name, "--partitions", "3", "--admin", f"{HOST}:{target.port('admin')}"], check=True)
     return name
 
 

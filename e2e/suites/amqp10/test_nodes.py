@@ -1,13 +1,14 @@
 """Addresses, dynamic termini, direct reply-to and management."""
 
-import os
 
 import pika
 import pytest
-import targets
-from amqp10 import DETACH, SOURCE, TARGET
-from targets import HOST, eventually, fresh
-from wire import ACCEPTED, Ended, composite, message, symbol
+from lib import targets
+from lib.ports import HOST
+from lib.targets import fresh
+from lib.wait import eventually
+from lib.wire.amqp10 import DETACH, SOURCE, TARGET
+from lib.wire.amqp10_links import ACCEPTED, Ended, composite, message, symbol
 
 
 def refusal(attach, *arguments, **options):
@@ -56,7 +57,7 @@ def test_an_address_of_version_1_is_refused_with_the_key_that_allows_it(session)
 @pytest.mark.slow
 def test_addresses_of_version_1_and_the_limits_follow_their_keys(tmp_path, dial):
     config = {"millrace.amqp.address.v1": "true", "millrace.amqp.sessions.max": "2", "millrace.amqp.links.max": "9"}
-    with targets.millrace(tmp_path, int(os.environ["PORT_OFFSET"]) + 10, 1, config) as target:
+    with targets.millrace(tmp_path, 1, config) as target:
         connection = dial(target)
         connection.log_in()
         connection.open(None)

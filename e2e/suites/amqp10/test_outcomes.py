@@ -3,9 +3,10 @@
 import time
 
 import pytest
-from amqp10 import ANNOTATIONS, DATA, DETACH, DISPOSITION, END, HEADER, TRANSFER, section
-from targets import eventually, fresh
-from wire import ACCEPTED, MODIFIED, REJECTED, RELEASED, by_symbol, composite, message, typed
+from lib.targets import fresh
+from lib.wait import eventually
+from lib.wire.amqp10 import ANNOTATIONS, DATA, DETACH, DISPOSITION, END, HEADER, TRANSFER, section
+from lib.wire.amqp10_links import ACCEPTED, MODIFIED, REJECTED, RELEASED, by_symbol, composite, message, typed
 
 
 def name_of(address):

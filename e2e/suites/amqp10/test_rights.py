@@ -4,9 +4,11 @@ import urllib.parse
 import urllib.request
 
 import pytest
-from amqp10 import CLOSE, DETACH, END
-from targets import HOST, eventually, fresh
-from wire import ACCEPTED, Ended, message
+from lib.ports import HOST
+from lib.targets import fresh
+from lib.wait import eventually
+from lib.wire.amqp10 import CLOSE, DETACH, END
+from lib.wire.amqp10_links import ACCEPTED, Ended, message
 
 DENIED = END, "amqp:unauthorized-access"
 
