@@ -2,8 +2,9 @@ import contextlib
 
 import pika
 import pytest
-import targets
-from frames import Raw
+from lib import targets
+from lib.ports import HOST
+from lib.wire.stomp import Raw
 
 
 def pytest_configure(config):
@@ -60,7 +61,7 @@ def queue(name):
 
 @pytest.fixture
 def amqp(target):
-    with pika.BlockingConnection(pika.ConnectionParameters(targets.HOST, target.port("amqp", 2), target.vhost)) as connection:
+    with pika.BlockingConnection(pika.ConnectionParameters(HOST, target.port("amqp", 2), target.vhost)) as connection:
         channel = connection.channel()
         channel.confirm_delivery()
         yield channel

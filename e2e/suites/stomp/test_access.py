@@ -3,7 +3,8 @@
 import urllib.parse
 
 import pytest
-from targets import eventually
+from lib.targets import NAME
+from lib.wait import eventually
 
 differs = pytest.mark.differs
 
@@ -87,6 +88,6 @@ def test_a_connection_is_listed_and_can_be_closed(target, connect, user):
     client = connect(1, accept_version="1.1", **user)
     (listed,) = eventually(lambda: [c for c in target.api("GET", "connections") if c.get("user") == user["login"]], 30)
     # RabbitMQ's later releases write the hyphen too.
-    assert (listed["protocol"], listed["vhost"]) == ("STOMP 1-1" if target.local else "STOMP 1.1", target.vhost)
+    assert (listed["protocol"], listed["vhost"]) == ("STOMP 1-1" if NAME == "millrace" else "STOMP 1.1", target.vhost)
     target.api("DELETE", "connections/" + urllib.parse.quote(listed["name"]))
-    assert b"connection_forced" in client.input.read() or not target.local
+    assert b"connection_forced" in client.input.read() or NAME != "millrace"

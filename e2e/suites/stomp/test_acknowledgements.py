@@ -1,7 +1,7 @@
 """ACK, NACK, receipts and transactions."""
 
 import pytest
-from frames import encode
+from lib.wire.stomp import encode
 
 differs = pytest.mark.differs
 

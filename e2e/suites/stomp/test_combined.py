@@ -6,18 +6,19 @@ import signal
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-import tls_cluster
-from frames import Raw
-from targets import START_DEADLINE_S, eventually
-from tls_cluster import PASSWORD, event
+from lib import targets
+from lib.clients import event
+from lib.cluster import PASSWORD
+from lib.wait import START_DEADLINE_S, eventually
+from lib.wire.stomp import Raw
 
 pytestmark = [pytest.mark.own, pytest.mark.slow]
 SCHEMA = {"format": "JSON", "compatibility": "NONE", "versions": [{"text": '{"type": "object", "required": ["cents"]}'}]}
 
 
 @pytest.fixture(scope="class")
-def secured(tmp_path_factory):
-    with tls_cluster.running(tmp_path_factory.mktemp("secured")) as started:
+def secured():
+    with targets.with_tls() as started:
         yield started
 
 
@@ -31,7 +32,7 @@ def log_in():
     with contextlib.ExitStack() as stack:
 
         def log_in(target, user, broker=0, has_tls=True):
-            client = Raw(target.port("stomps", broker), target.tls) if has_tls else Raw(target.port("stomp", broker))
+            client = Raw(target.port("stomps", broker), target.cluster.tls) if has_tls else Raw(target.port("stomp", broker))
             stack.callback(client.close)
             assert client.log_in(login=user, passcode=PASSWORD).command == "CONNECTED"
             return client
@@ -77,7 +78,7 @@ class TestFailures:
         client = subscribe(log_in(secured, user, leader + 1), source)
         send(client, source, b"work")
         forward(client, client.message(), sink)
-        secured.processes[leader].send_signal(signal.SIGSTOP)
+        secured.cluster.brokers[leader].process.send_signal(signal.SIGSTOP)
         client.send("COMMIT", transaction="t", receipt="commit")
         with secured.killed(leader):
             secured.revoke(user, right, leader + 2)
@@ -96,11 +97,11 @@ class TestFailures:
         client, receipts = log_in(secured, user, leader + 1), []
 
         def fail():
-            secured.kill(leader)
+            secured.cluster.kill(leader)
             eventually(lambda: secured.api("DELETE", f"users/{user}", broker=leader + 2) is None)
 
         with ThreadPoolExecutor(1) as pool, contextlib.ExitStack() as stack:
-            stack.callback(secured.start, leader)
+            stack.callback(secured.cluster.start, leader)
             failing = pool.submit(fail)
             for number in itertools.count():
                 client.send("SEND", b"%d" % number, destination=f"/amq/queue/{queue}", receipt=number)
@@ -217,7 +218,7 @@ class TestFailures:
 
 
 def test_a_standby_has_each_commit_that_got_its_receipt(tmp_path, log_in):
-    with tls_cluster.with_standby(tmp_path) as (primary, standby):
+    with targets.with_standby(tmp_path) as (primary, standby):
         user, source, sink, committed = primary.new_user(), primary.new_queue(), primary.new_queue("classic"), []
         lasting = {"destination": "/topic/news", "id": "0", "durable": "true", "auto_delete": "false", "ack": "client"}
         subscriber, client = log_in(primary, user), subscribe(log_in(primary, user), source)

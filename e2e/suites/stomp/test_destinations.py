@@ -2,7 +2,7 @@
 
 import pika
 import pytest
-from targets import eventually
+from lib.wait import eventually
 
 differs = pytest.mark.differs
 

@@ -1,7 +1,7 @@
 """The login, the syntax of frames, and errors."""
 
 import pytest
-from frames import encode
+from lib.wire.stomp import encode
 
 differs = pytest.mark.differs
 

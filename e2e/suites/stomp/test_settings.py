@@ -1,65 +1,54 @@
 """What depends on a broker's settings: TLS, logins without a name, origins, limits and alarms."""
 
-import base64
 import contextlib
-import json
-import os
 import ssl
-import subprocess
-import urllib.error
-import urllib.request
-from pathlib import Path
 
 import pytest
 import websocket
-from frames import Raw, encode
-from targets import DEADLINE_S, HOST, START_DEADLINE_S, eventually
+from lib import api
+from lib.cluster import LISTENERS, Standalone
+from lib.ports import HOST
+from lib.servers.provider import Provider
+from lib.wait import DEADLINE_S, eventually
+from lib.wire.stomp import Raw, encode
 
 pytestmark = [pytest.mark.own, pytest.mark.slow]
-NAMES = ["STOMP", "STOMPS", "STOMP_WS", "STOMP_WSS", "ADMIN", "PEER", "MANAGEMENT", "KAFKA", "AMQP"]
-PORTS = {name: 1900 + int(os.environ["PORT_OFFSET"]) + index for index, name in enumerate(NAMES)}
+# Of the broker that runs.
+PORTS = {}
 
 
 def http(listener, path, method="GET", body=None):
-    headers = {"Authorization": "Basic " + base64.b64encode(b"guest:guest").decode(), "Content-Type": "application/json"}
-    request = urllib.request.Request(f"http://{HOST}:{PORTS[listener]}{path}", body and json.dumps(body).encode(), headers, method=method)
-    with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=DEADLINE_S) as response:
-        return response.read().decode()
+    return api.request(method, f"http://{HOST}:{PORTS[listener]}{path}", body, api.GUEST)
 
 
 @pytest.fixture(scope="module")
-def credentials(tmp_path_factory):
-    folder = tmp_path_factory.mktemp("credentials")
-    subprocess.run([Path(__file__).parents[1] / "credentials", folder], check=True)
-    return folder
+def provider(tmp_path_factory):
+    return Provider(tmp_path_factory.mktemp("credentials"))
 
 
 @pytest.fixture
-def tls(credentials):
-    context = ssl.create_default_context(cafile=credentials / "ca.crt")
-    context.load_cert_chain(credentials / "client.pem")
+def tls(provider):
+    context = ssl.create_default_context(cafile=provider.folder / "ca.crt")
+    context.load_cert_chain(provider.folder / "client.pem")
     return context
 
 
 @pytest.fixture
-def start(tmp_path, credentials):
+def start(provider):
     def start(*settings):
-        (tmp_path / "properties").write_text("\n".join([
-            "node.id=0", "cluster.id=stomp", f"log.dirs={tmp_path}/data", f"controller.quorum.voters=0@{HOST}:{PORTS['PEER']}",
-            "listeners=" + ",".join(f"{name}://{HOST}:{port}" for name, port in PORTS.items()), "millrace.amqp.guest.loopback=true",
-            "ssl.keystore.type=PEM", f"ssl.keystore.location={credentials}/server.pem", "ssl.truststore.type=PEM",
-            f"ssl.truststore.location={credentials}/ca.crt", "listener.name.stomps.ssl.client.auth=requested",
-            "listener.name.stomp_wss.ssl.client.auth=requested", "ssl.principal.mapping.rules=RULE:^CN=([^,]+),O=Shop$/$1/L,DEFAULT", *settings]))
-        broker = stack.enter_context(subprocess.Popen([os.environ["MILLRACE"], "broker", "--config", tmp_path / "properties"]))
-        stack.callback(broker.kill)
-        eventually(lambda: broker.poll() is not None or [http("ADMIN", "/readyz")], START_DEADLINE_S)
-        assert broker.poll() is None
+        broker.settings = dict(setting.split("=", 1) for setting in settings)
+        cluster.start()
         http("MANAGEMENT", "/api/users/certified", "PUT", {"password": "unused", "tags": ""})
         http("MANAGEMENT", "/api/permissions/%2F/certified", "PUT", {"configure": ".*", "write": ".*", "read": ".*"})
-        return broker
+        return broker.process
 
-    with contextlib.ExitStack() as stack:
+    certificates = {f"listener.name.{name}.ssl.client.auth": "requested" for name in ("stomps", "stomp_wss")}
+    certificates["ssl.principal.mapping.rules"] = "RULE:^CN=([^,]+),O=Shop$/$1/L,DEFAULT"
+    with contextlib.closing(Standalone(1, provider.tls_settings | certificates, (*LISTENERS, "STOMP", "STOMPS", "STOMP_WS", "STOMP_WSS"))) as cluster:
+        (broker,) = cluster.brokers
+        PORTS.update(broker.ports)
         yield start
+        print(cluster.tails())
 
 
 def logged_in():
@@ -81,7 +70,7 @@ def test_a_certificate_logs_in_but_not_for_a_page_of_another_site(start, tls):
     client = Raw(PORTS["STOMPS"], tls)
     assert client.log_in(login=None, passcode=None).command == "CONNECTED"
     client.ask("SEND", destination="/topic/a", user_id="certified")
-    assert "millrace_stomp_connections 1" in http("ADMIN", "/metrics")
+    assert "millrace_stomp_connections 1" in http("ADMIN", "/metrics").decode()
     assert web_login(tls, None).startswith("CONNECTED")
     assert "send the headers 'login' and 'passcode'" in web_login(tls, "https://localhost:3000")
     with pytest.raises(websocket.WebSocketBadStatusException, match="403"):
@@ -94,7 +83,7 @@ def test_only_a_listed_origin_opens_a_websocket(start, tls):
     with pytest.raises(websocket.WebSocketBadStatusException, match="403"):
         web_login(tls, "https://elsewhere.example")
     for path, status in ("/ws", 426), ("/", 404):
-        with pytest.raises(urllib.error.HTTPError, match=str(status)):
+        with pytest.raises(api.Refused, match=str(status)):
             http("STOMP_WS", path)
 
 
@@ -105,15 +94,15 @@ def test_a_client_without_a_name_is_the_anonymous_user_of_the_default_vhost(star
     assert client.log_in(login=None, host="/").command == "CONNECTED"
     # The certificate is no login unless the setting says so.
     client.ask("SEND", destination="/topic/a", user_id="guest")
-    assert [connection["user"] for connection in json.loads(http("MANAGEMENT", "/api/connections"))] == ["guest"]
+    assert [connection["user"] for connection in http("MANAGEMENT", "/api/connections")] == ["guest"]
 
 
-def test_a_connection_ends_with_its_token(start, credentials):
-    start(f"sasl.oauthbearer.jwks.endpoint.url=file://{credentials}/jwks.json", "sasl.oauthbearer.expected.audience=brokers",
+def test_a_connection_ends_with_its_token(start, provider):
+    start(f"sasl.oauthbearer.jwks.endpoint.url=file://{provider.folder}/jwks.json", "sasl.oauthbearer.expected.audience=brokers",
           "sasl.oauthbearer.expected.issuer=suite", "sasl.oauthbearer.clock.skew.seconds=0")
     http("MANAGEMENT", "/api/users/app", "PUT", {"password": "unused", "tags": ""})
     http("MANAGEMENT", "/api/permissions/%2F/app", "PUT", {"configure": ".*", "write": ".*", "read": ".*"})
-    token = subprocess.check_output([Path(__file__).parents[1] / "secured/token", "5"], env=os.environ | {"CREDENTIALS": str(credentials)}, text=True)
+    token = provider.token("app", seconds=5)
     client = Raw(PORTS["STOMP"])
     assert client.log_in(login="", passcode=token).command == "CONNECTED"
     assert client.error() == ("connection_forced", "CONNECTION_FORCED - credential expired")
@@ -161,14 +150,14 @@ def test_a_disk_alarm_blocks_only_publishers(start):
     first.terminate()
     first.wait()
     start(f"millrace.disk.free.limit.bytes={1 << 60}")
-    eventually(lambda: json.loads(http("MANAGEMENT", "/api/nodes"))[0]["disk_free_alarm"])
+    eventually(lambda: http("MANAGEMENT", "/api/nodes")[0]["disk_free_alarm"])
     publisher, consumer = logged_in(), logged_in()
     publisher.send("SEND", destination="/topic/a", receipt="held")
-    eventually(lambda: "blocked" in [connection["state"] for connection in json.loads(http("MANAGEMENT", "/api/connections"))])
+    eventually(lambda: "blocked" in [connection["state"] for connection in http("MANAGEMENT", "/api/connections")])
     consumer.ask("BEGIN", transaction="t")
     consumer.ask("COMMIT", transaction="t")
     consumer.ask("SUBSCRIBE", id=1, destination="/topic/a")
-    assert "millrace_amqp_messages_published_total 0" in http("ADMIN", "/metrics")
+    assert "millrace_amqp_messages_published_total 0" in http("ADMIN", "/metrics").decode()
 
 
 def test_an_ended_subscription_makes_room_at_once(start):

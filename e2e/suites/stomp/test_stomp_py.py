@@ -6,9 +6,10 @@ import queue as fifo
 import pytest
 import stomp
 import websocket
-from frames import encode
+from lib.ports import HOST
+from lib.wait import DEADLINE_S
+from lib.wire.stomp import encode
 from stomp.adapter.ws import WSStompConnection
-from targets import DEADLINE_S, HOST
 
 
 class Frames(stomp.ConnectionListener):
