@@ -1,6 +1,6 @@
 import pytest
 import routes
-import targets
+from lib import targets
 
 
 def pytest_configure(config):

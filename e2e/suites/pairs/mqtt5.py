@@ -1,10 +1,10 @@
-"""The MQTT suite's client, with the methods of the other clients here."""
+"""The raw MQTT client, with the methods of the other clients of this suite."""
 
 from collections.abc import Mapping
 from typing import Any
 
-import raw
-from targets import Target, fresh
+from lib.targets import Target, fresh
+from lib.wire import mqtt as raw
 
 
 class Client:
@@ -18,7 +18,7 @@ class Client:
 
     def receive(self) -> Mapping[str, Any]:
         message = self.raw.message()
-        fields = {"topic": message.topic, "qos": message.qos, "retain": message.retain, "dup": message.dup, "body": message.payload}
+        fields: dict[str, Any] = {"topic": message.topic, "qos": message.qos, "retain": message.retain, "dup": message.dup, "body": message.payload}
         for name, value in message.properties.pop("user", []):
             fields.setdefault(f"user:{name}", []).append(value)
         # What is left of the expiry depends on the time in the queue.

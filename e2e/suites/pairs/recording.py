@@ -10,7 +10,7 @@ from collections import defaultdict
 from pathlib import Path
 
 import routes
-import targets
+from lib import targets
 
 FILE = Path(__file__).with_name("recorded")
 Recording = dict[str, dict[str, routes.Answer]]

@@ -8,12 +8,10 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-import amqp091
-import amqp10
 import mqtt5
-import stomp12
+from lib.targets import Target
+from lib.wire import amqp091, amqp10, stomp12
 from messages import MESSAGES
-from targets import Target
 
 CLIENTS: dict[str, Any] = {"amqp091": amqp091.Client, "amqp10": amqp10.Client, "mqtt": mqtt5.Client, "stomp": stomp12.Client}
 QUEUE_TYPES = ("classic", "quorum", "stream")

@@ -3,9 +3,11 @@
 import pytest
 import recording
 from confluent_kafka import OFFSET_BEGINNING, Consumer, Producer, TopicPartition
+from lib.ports import HOST
+from lib.targets import NAME, fresh
+from lib.wait import DEADLINE_S
 from messages import MESSAGES, SECONDS
 from routes import CLIENTS, DEAD_KEY, KEY, QUEUE_TYPES, answer_of, show
-from targets import DEADLINE_S, HOST, NAME, fresh
 
 pytestmark = pytest.mark.skipif(NAME != "millrace", reason="only Millrace has Kafka")
 RECORDED = recording.read()

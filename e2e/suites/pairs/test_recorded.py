@@ -2,12 +2,12 @@
 
 from pathlib import Path
 
-import amqp10
 import pytest
 import recording
+from lib.targets import NAME
+from lib.wire import amqp10
 from messages import AMQP10, LONG
 from routes import CASES, CLIENTS, KEY, ROUTES, carry, names_on
-from targets import NAME
 
 RECORDED = recording.read()
 ABSENT = "absent"

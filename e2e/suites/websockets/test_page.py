@@ -8,11 +8,12 @@ import threading
 from pathlib import Path
 
 import pytest
-import raw
-import targets
-from packets import Will
+from lib import targets
+from lib.ports import HOST
+from lib.targets import fresh
+from lib.wire import mqtt as raw
+from lib.wire.packets import Will
 from playwright.sync_api import Error, expect, sync_playwright
-from targets import HOST, fresh
 
 expect.set_options(timeout=30_000)
 # Several reads and WebSocket frames carry this one.
