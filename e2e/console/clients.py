@@ -9,7 +9,8 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import urlencode
 
-from harness import DEADLINE_S, Cluster
+from lib.terminal import Terminal
+from lib.wait import DEADLINE_S
 
 ROOT = Path(__file__).resolve().parents[2]
 SOURCE = (ROOT / "broker/front/console/src/page.rs").read_text()
@@ -17,7 +18,7 @@ PAGES = set(re.findall(r'\bpage\(\s*"([a-z-]*)"', SOURCE))
 ROUTES = PAGES | set(re.findall(r'\bother\(\s*"([a-z-]*)"', SOURCE))
 
 
-def origin(cluster: Cluster, broker: int = 0) -> str:
+def origin(cluster: Terminal, broker: int = 0) -> str:
     return f"{cluster.admin.split(':')[0]}://localhost:{15672 + cluster.offset + broker}"
 
 
@@ -85,7 +86,7 @@ class Answer:
 
 
 class Session:
-    def __init__(self, cluster: Cluster, broker: int = 0) -> None:
+    def __init__(self, cluster: Terminal, broker: int = 0) -> None:
         self.origin, self.cookie, self.token = origin(cluster, broker), "", ""
         self.tls = ssl.create_default_context(cafile=cluster.data / "users/admin/ca.crt") if self.origin.startswith("https") else None
 

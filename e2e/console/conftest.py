@@ -3,7 +3,8 @@ import shutil
 
 import pytest
 from clients import Tab, origin
-from harness import DEADLINE_S, Cluster
+from lib.terminal import Terminal
+from lib.wait import DEADLINE_S
 from playwright.sync_api import expect, sync_playwright
 
 expect.set_options(timeout=DEADLINE_S * 1000)
@@ -27,7 +28,7 @@ def start(tmp_path_factory):
         if manifests:
             (folder / "manifests.yaml").write_text(manifests)
             arguments = (*arguments, "-f", folder / "manifests.yaml")
-        started.append(Cluster(folder, int(os.environ["PORT_OFFSET"]) + 10 * len(started), brokers, arguments))
+        started.append(Terminal(folder, brokers, arguments))
         return started[-1]
 
     yield start

@@ -12,19 +12,20 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-sys.path.append(str(Path(__file__).resolve().parents[1] / "lib"))
-import cluster as local_mode
+sys.path.append(str(Path(__file__).resolve().parents[1]))
+from lib import cluster as local_mode
+from lib.program import binary
+from lib.wait import DEADLINE_S, until
 
 ROOT = Path(__file__).resolve().parents[2]
 HOST = "127.0.0.1"
 KAFKA, AMQP, ADMIN, MANAGEMENT = 9092, 5672, 9644, 15672
-DEADLINE_S = 120
 QUEUES_PER_EXCHANGE = 100
 # A broker carries out the commits of one connection in turn.
 COMMITTERS = 64
@@ -35,7 +36,6 @@ def parser(description: str | None) -> argparse.ArgumentParser:
     flags = argparse.ArgumentParser(description=description, formatter_class=argparse.RawDescriptionHelpFormatter)
     flags.add_argument("objects", nargs="?", type=positive, default=10_000, help="of each kind (default: %(default)s)")
     flags.add_argument("--brokers", type=positive, default=3)
-    flags.add_argument("--port-offset", type=int, default=1750)
     return flags
 
 
@@ -43,14 +43,6 @@ def positive(text: str) -> int:
     if int(text) < 1:
         raise argparse.ArgumentTypeError("must be at least 1")
     return int(text)
-
-
-def until(what: str, holds: Callable[[], object]) -> None:
-    deadline = time.monotonic() + DEADLINE_S
-    while not holds():
-        if time.monotonic() > deadline:
-            sys.exit(f"waited {DEADLINE_S} s in vain for {what}")
-        time.sleep(0.2)
 
 
 def generator(name: str, *words: object) -> Any:
@@ -85,7 +77,7 @@ class Cluster:
         return json.loads(self.request(ADMIN, path, {})[1])
 
     def resident_mib(self) -> list[float]:
-        return [int(Path(f"/proc/{pid}/statm").read_text().split()[1]) * os.sysconf("SC_PAGE_SIZE") / 2**20 for pid in self.local.brokers()]
+        return [int(Path(f"/proc/{pid}/statm").read_text().split()[1]) * os.sysconf("SC_PAGE_SIZE") / 2**20 for pid in self.local.pids()]
 
     def fill(self, count: int) -> None:
         """Creates empty classic queues with a binding each, topics with one replica, and groups with one commit."""
@@ -154,12 +146,11 @@ def pipelined(connection: socket.socket, api: int, version: int, bodies: list[by
 @contextlib.contextmanager
 def running(flags: argparse.Namespace, console: str) -> Iterator[Cluster]:
     """A filled cluster with `millrace.console` set so. The binary is MILLRACE, or else a release build of this checkout."""
-    binary = local_mode.binary("release")
     spec = {"replicas": flags.brokers, "storage": {"size": "10Gi"}, "config": {"millrace.console": console}}
     with tempfile.TemporaryDirectory() as folder:
         manifest = Path(folder, "cluster.yaml")
         manifest.write_text(json.dumps({"apiVersion": "millrace.dev/v1alpha1", "kind": "BrokerCluster", "metadata": {"name": "main"}, "spec": spec}))
-        with local_mode.running(binary, Path(folder, "data"), "-f", manifest, "--port-offset", flags.port_offset) as local:
-            cluster = Cluster(local, flags.brokers, flags.port_offset)
+        with local_mode.running(binary("release"), Path(folder, "data"), "-f", manifest) as local:
+            cluster = Cluster(local, flags.brokers, local.offset)
             cluster.fill(flags.objects)
             yield cluster

@@ -8,7 +8,8 @@ from urllib.parse import quote, urlsplit
 import pika
 from clients import PAGES as ALL_PAGES
 from clients import Tab
-from harness import DEADLINE_S, Cluster, until
+from lib.terminal import Terminal
+from lib.wait import DEADLINE_S, until
 
 # The other pages need an object store or a link. test_backups.py and test_links.py visit them.
 PAGES = ALL_PAGES - {"backup-new", "backup-delete", "restore", "restore-job", "restore-finish", "link"}
@@ -20,7 +21,7 @@ def poison(channel: Any, queue: str, count: int) -> None:
         channel.basic_reject(delivery.delivery_tag, requeue=False)
 
 
-def ready(cluster: Cluster, queue: str) -> int:
+def ready(cluster: Terminal, queue: str) -> int:
     return int(cluster.http("GET", f"v1/vhosts/%2F/queues/{quote(queue, safe='')}")["ready"])
 
 
@@ -30,7 +31,7 @@ def declare_with_dead_letters(channel: Any, queue: str, letters: str, parks: boo
     channel.queue_declare(queue, durable=True, arguments=arguments | ({"x-group-key": "customer", "x-max-parked": 100} if parks else {}))
 
 
-def fill(cluster: Cluster, suffix: str = "") -> Any:
+def fill(cluster: Terminal, suffix: str = "") -> Any:
     """Every name, key, header and body that may hold any text ends in `suffix`. Returns a channel, which must stay open."""
     parameters = pika.URLParameters(cluster.amqp + "?heartbeat=0")
     parameters.client_properties = {"connection_name": f"mailer{suffix}", f"team{suffix}": f"shop{suffix}"}
@@ -60,7 +61,7 @@ def fill(cluster: Cluster, suffix: str = "") -> Any:
     return channel
 
 
-def make_effect_uncertain(cluster: Cluster, suffix: str) -> None:
+def make_effect_uncertain(cluster: Terminal, suffix: str) -> None:
     consumer = {"name": "payout", "accepts": [1], "external": True}
     cluster.http("PUT", "v1/contracts/payments", {"topics": ["payments"], "types": [f"paid{suffix}"], "optional": ["subject", "occurredAt"], "consumers": [consumer]})
     event = {"contractVersion": 1, "id": f"evt-7{suffix}", "source": "shop", "type": f"paid{suffix}", "data": {"schemaVersion": 1}}

@@ -8,7 +8,7 @@ import threading
 import pytest
 import yaml
 from clients import ROUTES, Session, Tab
-from harness import until
+from lib.wait import until
 
 NOTHING = {"vhost": "/", "configure": "", "write": "", "read": ""}
 

@@ -8,7 +8,7 @@ import pika
 import pytest
 import yaml
 from clients import Session, Tab, origin
-from harness import until
+from lib.wait import until
 from playwright.sync_api import expect
 
 SCREENSHOTS = os.environ.get("SCREENSHOTS")

@@ -8,7 +8,7 @@ import scene
 import yaml
 from clients import Session, Tab, origin
 from confluent_kafka import Producer
-from harness import DEADLINE_S, until
+from lib.wait import DEADLINE_S, until
 from playwright.sync_api import expect
 
 

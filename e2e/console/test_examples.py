@@ -12,7 +12,7 @@ import pytest
 import scene
 import yaml
 from clients import ROOT, Session, origin
-from harness import DEADLINE_S, until
+from lib.wait import DEADLINE_S, until
 from playwright.sync_api import expect
 
 EXAMPLES = ROOT / "e2e/examples"

@@ -7,7 +7,7 @@ import pytest
 import scene
 from clients import Session
 from confluent_kafka import Consumer, TopicPartition
-from harness import until
+from lib.wait import until
 
 
 def refused(tab, button, field, cause, **fields):

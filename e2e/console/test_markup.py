@@ -7,7 +7,8 @@ from urllib.parse import parse_qs, quote, urlsplit
 import scene
 from clients import Session
 from confluent_kafka import Consumer, Producer
-from harness import MILLRACE, until
+from lib.terminal import MILLRACE
+from lib.wait import until
 
 HOSTILE = "\"'></textarea></title><img id=injected src=x>&lt;$(exit)\u202e\x1b"
 VISIBLE = HOSTILE.replace("\u202e", "\\u202e").replace("\x1b", "\\u001b")
@@ -49,7 +50,7 @@ def test_text_stays_text_on_every_page_and_in_its_command(cluster, tab):
 
     # Each command must parse. Without a broker at the address it then fails with 1, and changes nothing.
     # amqpctl also exits with 1 for a syntax error, so this does not check its commands.
-    nowhere = f"http://127.0.0.1:{9644 + cluster.offset + 9}"
+    nowhere = f"http://127.0.0.1:{9644 + cluster.offset + 4}"
     env = os.environ | {"LC_ALL": "C.UTF-8", "MILLRACE_ADMIN": nowhere, "MILLRACE_MANAGEMENT": nowhere, "MILLRACE_REGISTRY": nowhere}
 
     def run(command, env):

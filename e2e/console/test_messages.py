@@ -8,7 +8,7 @@ import re
 import pika
 import scene
 from clients import Session, Tab
-from harness import until
+from lib.wait import until
 from playwright.sync_api import expect
 
 

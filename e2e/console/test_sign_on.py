@@ -15,7 +15,9 @@ import pika
 import pytest
 from clients import Session, origin
 from confluent_kafka import KafkaError, Producer
-from harness import DEADLINE_S, Cluster, until
+from lib.ports import free_offset
+from lib.terminal import Terminal
+from lib.wait import DEADLINE_S, until
 from pika.exceptions import AMQPConnectionError, ChannelClosedByBroker, ConnectionClosedByBroker
 from playwright.sync_api import expect
 
@@ -70,13 +72,19 @@ class Provider:
 
 
 @pytest.fixture(scope="module")
-def both(tmp_path_factory):
-    offset, folder = int(os.environ["PORT_OFFSET"]) + 10, tmp_path_factory.mktemp("cluster")
+def offset():
+    with free_offset() as claimed:
+        yield claimed
+
+
+@pytest.fixture(scope="module")
+def both(tmp_path_factory, offset):
+    folder = tmp_path_factory.mktemp("cluster")
     console = f"https://localhost:{15672 + offset}/console/"
     provider = Provider(f"{console}oidc-callback")
     try:
         (folder / "main.yaml").write_text(MANIFESTS % {"issuer": provider.issuer, "console": console})
-        cluster = Cluster(folder, offset, 2, ("--tls", "-f", folder / "main.yaml"))
+        cluster = Terminal(folder, 2, ("--port-offset", offset, "--tls", "-f", folder / "main.yaml"))
         yield provider, cluster
         cluster.stop()
     finally:

@@ -9,7 +9,7 @@ import pytest
 import scene
 from clients import PAGES, ROOT, Session
 from confluent_kafka import Consumer, TopicPartition
-from harness import until
+from lib.wait import until
 from markup import Markup
 
 NO_EFFECT = "would have no effect"

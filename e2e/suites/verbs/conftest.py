@@ -1,16 +1,14 @@
-import os
 import uuid
 
 import pytest
-from harness import Cluster
-
-OFFSET = int(os.environ["PORT_OFFSET"])
+from lib.ports import free_offset
+from lib.terminal import Terminal
 
 
 @pytest.fixture(scope="session")
 def cluster(tmp_path_factory):
     """Three brokers that all tests share."""
-    shared = Cluster(tmp_path_factory.mktemp("shared"), OFFSET, 3)
+    shared = Terminal(tmp_path_factory.mktemp("shared"), 3)
     yield shared
     shared.stop()
 
@@ -21,12 +19,19 @@ def private_cluster(tmp_path_factory):
     started = []
 
     def start(brokers=1, *arguments):
-        started.append(Cluster(tmp_path_factory.mktemp("private"), OFFSET + 10 * (len(started) + 1), brokers, arguments))
+        started.append(Terminal(tmp_path_factory.mktemp("private"), brokers, arguments))
         return started[-1]
 
     yield start
     for one in started:
         one.stop()
+
+
+@pytest.fixture
+def same_ports():
+    """The arguments for a cluster that starts again on its data."""
+    with free_offset() as offset:
+        yield "--port-offset", offset
 
 
 @pytest.fixture

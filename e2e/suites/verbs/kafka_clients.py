@@ -5,23 +5,24 @@ from typing import Any
 
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient
-from harness import DEADLINE_S, Cluster, until
+from lib.terminal import Terminal
+from lib.wait import DEADLINE_S, until
 
 
-def settings(cluster: Cluster, **more: Any) -> dict[str, Any]:
+def settings(cluster: Terminal, **more: Any) -> dict[str, Any]:
     given = {"bootstrap_servers": cluster.kafka, "retry_backoff_ms": 10} | more
     return {key if callable(value) else key.replace("_", "."): value for key, value in given.items()}
 
 
-def admin_of(cluster: Cluster, **more: Any) -> Any:
+def admin_of(cluster: Terminal, **more: Any) -> Any:
     return AdminClient(settings(cluster, **more))
 
 
-def consumer_of(cluster: Cluster, group: str, **more: Any) -> Any:
+def consumer_of(cluster: Terminal, group: str, **more: Any) -> Any:
     return Consumer(settings(cluster, group_id=group, enable_auto_commit=False, auto_offset_reset="earliest", fetch_wait_max_ms=20, **more))
 
 
-def send(cluster: Cluster, topic: str, values: Iterable[object], partition: int = 0, **more: Any) -> list[Any]:
+def send(cluster: Terminal, topic: str, values: Iterable[object], partition: int = 0, **more: Any) -> list[Any]:
     """Returns the errors."""
     producer = Producer(settings(cluster, **more))
     errors: list[Any] = []
@@ -36,7 +37,7 @@ def take(consumer: Any, count: int) -> list[Any]:
     return [until("a record", lambda: consumer.consume(1, 0.1))[0] for _ in range(count)]
 
 
-def read(cluster: Cluster, topic: str, count: int) -> list[str]:
+def read(cluster: Terminal, topic: str, count: int) -> list[str]:
     """The first committed values of partition 0."""
     with consumer_of(cluster, "reader") as consumer:
         consumer.list_topics(topic, DEADLINE_S)

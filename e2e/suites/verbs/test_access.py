@@ -4,8 +4,8 @@ import pika
 import pytest
 from confluent_kafka import KafkaError, Producer
 from confluent_kafka.admin import AclBinding, AclBindingFilter
-from harness import DEADLINE_S, until
 from kafka_clients import admin_of, send, settings
+from lib.wait import DEADLINE_S, until
 
 
 def test_a_put_changes_only_what_it_names(cluster, name, tmp_path):

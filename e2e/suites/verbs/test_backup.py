@@ -2,7 +2,8 @@
 
 import json
 
-from harness import rows, until
+from lib.terminal import rows
+from lib.wait import until
 
 
 def test_a_backup_is_shown_named_listed_verified_and_begun_again(private_cluster, tmp_path):

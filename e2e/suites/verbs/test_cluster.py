@@ -6,8 +6,9 @@ import os
 import signal
 
 from confluent_kafka.admin import ConfigResource
-from harness import DEADLINE_S, Cluster, rows, until
 from kafka_clients import admin_of, read, send
+from lib.terminal import Terminal, rows
+from lib.wait import DEADLINE_S, until
 
 
 @contextlib.contextmanager
@@ -213,13 +214,13 @@ def check_shards(cluster):
     assert len(cluster.json("shard", "verify", *only)[0]["members"]) == 3
 
 
-def test_health_names_a_broker_that_refuses_writes_for_lack_of_disk_space(cluster, tmp_path):
+def test_health_names_a_broker_that_refuses_writes_for_lack_of_disk_space(same_ports, tmp_path):
     spec = {"replicas": 1, "storage": {"size": "1Gi"}, "config": {"millrace.disk.free.limit.bytes": str(1 << 60)}}
     manifest = tmp_path / "cluster.json"
     manifest.write_text(json.dumps({"apiVersion": "millrace.dev/v1alpha1", "kind": "BrokerCluster", "metadata": {"name": "main"}, "spec": spec}))
     # A broker without data does not start unless its reserve is free.
-    Cluster(tmp_path, cluster.offset + 10, 1).stop()
-    single = Cluster(tmp_path, cluster.offset + 10, 1, ("-f", manifest))
+    Terminal(tmp_path, 1, same_ports).stop()
+    single = Terminal(tmp_path, 1, ("-f", manifest, *same_ports))
     try:
         assert "brokers with a full disk" in single.fails("cluster", "health")
         assert single.json("cluster", "health", "--exit-zero")["disks_full"]["first"] == [0]

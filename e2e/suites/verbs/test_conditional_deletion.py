@@ -12,8 +12,8 @@ from concurrent.futures import FIRST_COMPLETED, ThreadPoolExecutor, wait
 import pika
 import pytest
 from confluent_kafka import Producer
-from harness import DEADLINE_S, until
 from kafka_clients import send, settings
+from lib.wait import DEADLINE_S, until
 
 KINDS = ["classic", "quorum", "stream"]
 TRIES = 20

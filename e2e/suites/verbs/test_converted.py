@@ -6,7 +6,7 @@ import urllib.request
 
 import pytest
 import yaml
-from harness import DEADLINE_S
+from lib.wait import DEADLINE_S
 
 
 def management(cluster, path):

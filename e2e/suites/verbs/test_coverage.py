@@ -4,7 +4,7 @@ import re
 import subprocess
 from itertools import pairwise
 
-from harness import COMMANDS, MILLRACE
+from lib.terminal import COMMANDS, MILLRACE
 
 # e2e/scenarios/plugin runs these.
 NEED_KUBERNETES = {("status",), ("restart",), ("logs",), ("report",)}

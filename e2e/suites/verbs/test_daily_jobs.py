@@ -16,8 +16,9 @@ from confluent_kafka.schema_registry.json_schema import JSONDeserializer
 from confluent_kafka.schema_registry.protobuf import ProtobufDeserializer, ProtobufSerializer
 from confluent_kafka.serialization import MessageField, SerializationContext
 from google.protobuf import descriptor_pb2, descriptor_pool, message_factory
-from harness import DEADLINE_S, rows, until
 from kafka_clients import consumer_of, send, settings, take
+from lib.terminal import rows
+from lib.wait import DEADLINE_S, until
 
 BIG = 2**63 - 1
 

@@ -11,7 +11,7 @@ from confluent_kafka.schema_registry.json_schema import JSONSerializer
 from confluent_kafka.schema_registry.protobuf import ProtobufSerializer
 from confluent_kafka.serialization import MessageField, SerializationContext
 from google.protobuf import any_pb2, descriptor_pb2, descriptor_pool, message_factory
-from harness import DEADLINE_S
+from lib.wait import DEADLINE_S
 
 BIG = 2**63 - 1
 

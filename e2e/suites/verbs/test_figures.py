@@ -12,7 +12,7 @@ import pika
 import pytest
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
-from harness import DEADLINE_S, until
+from lib.wait import DEADLINE_S, until
 
 
 def surveyed(cluster, holds):

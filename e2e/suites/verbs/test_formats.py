@@ -7,8 +7,9 @@ import re
 import pytest
 import yaml
 from confluent_kafka import Producer, TopicPartition
-from harness import DEADLINE_S, rows, until
 from kafka_clients import consumer_of, settings
+from lib.terminal import rows
+from lib.wait import DEADLINE_S, until
 from test_coverage import verbs
 
 # The field of the JSON that has the first column of each table. A dot leads into the object that holds the rows.

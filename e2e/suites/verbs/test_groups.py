@@ -6,8 +6,8 @@ import urllib.error
 
 import pytest
 from confluent_kafka import OFFSET_INVALID, KafkaException, Producer, ShareConsumer, TopicPartition
-from harness import DEADLINE_S, until
 from kafka_clients import consumer_of, read, send, settings, take
+from lib.wait import DEADLINE_S, until
 
 
 @pytest.fixture

@@ -4,8 +4,8 @@ import json
 
 import pytest
 from confluent_kafka import Producer
-from harness import DEADLINE_S, until
 from kafka_clients import consumer_of, read, settings, take
+from lib.wait import DEADLINE_S, until
 
 
 @pytest.fixture

@@ -7,8 +7,8 @@ import signal
 import pika
 import pytest
 from confluent_kafka import TopicPartition
-from harness import DEADLINE_S, until
 from kafka_clients import consumer_of, send
+from lib.wait import DEADLINE_S, until
 
 TOTAL, LIMIT = 600, 360
 
@@ -32,7 +32,7 @@ def run_through_crashes(cluster, brokers, store, query, action, rate, await_more
         if await_more:
             await_more()
         os.kill(victim, signal.SIGKILL)
-        until("the restart", lambda victim=victim: len(set(cluster.local.brokers()) - {victim}) == len(set(brokers)))
+        until("the restart", lambda victim=victim: len(set(cluster.local.pids()) - {victim}) == len(set(brokers)))
         done = eventually(cluster, jobs, bool)[0]["done"]
     return eventually(cluster, jobs, lambda found: found[0]["state"] not in ("waiting", "running"))[0]
 

@@ -4,8 +4,8 @@ import json
 import re
 
 from confluent_kafka import TopicPartition
-from harness import until
 from kafka_clients import consumer_of
+from lib.wait import until
 
 
 def test_a_link_is_checked_followed_and_promoted(private_cluster, tmp_path):

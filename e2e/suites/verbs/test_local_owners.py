@@ -4,7 +4,7 @@ import json
 import urllib.error
 
 import pytest
-from harness import Cluster
+from lib.terminal import Terminal
 
 
 def resource(kind, name, **spec):
@@ -13,7 +13,7 @@ def resource(kind, name, **spec):
 
 
 @pytest.fixture
-def restart(tmp_path, cluster):
+def restart(tmp_path, same_ports):
     """Starts one broker from these resources, always on the same data."""
     running = []
 
@@ -21,7 +21,7 @@ def restart(tmp_path, cluster):
         if running:
             running.pop().stop()
         (tmp_path / "all.yaml").write_text("".join(f"---\n{json.dumps(one)}\n" for one in resources))
-        running.append(Cluster(tmp_path, cluster.offset + 10, 1, ["-f", tmp_path / "all.yaml"]))
+        running.append(Terminal(tmp_path, 1, ["-f", tmp_path / "all.yaml", *same_ports]))
         return running[0]
 
     yield start

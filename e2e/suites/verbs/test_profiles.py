@@ -90,8 +90,8 @@ def test_the_management_api_must_be_of_the_cluster_at_the_admin_address(cluster,
     assert "another cluster" in cluster.fails("vhost", "put", name, "--admin", other.admin)
     cluster.run("vhost", "put", name, "--admin", other.admin, env=env)
     assert [name in one.http("GET", "v1/vhosts") for one in (cluster, other)] == [False, True]
-    admin, _ = mock(cluster.http("GET", "v1/cluster"), 9644 + cluster.offset + 9)
-    _, seen = mock({"name": "another"}, 15672 + cluster.offset + 9)
+    admin, _ = mock(cluster.http("GET", "v1/cluster"), 9644 + cluster.offset + 4)
+    _, seen = mock({"name": "another"}, 15672 + cluster.offset + 4)
     assert "another cluster" in cluster.fails("queue", "purge", "q", "--yes", "--admin", admin, env=env)
     assert [path for path, _ in seen] == ["/api/cluster-name"]
 

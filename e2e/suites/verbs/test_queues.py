@@ -5,7 +5,7 @@ import signal
 
 import pika
 import pytest
-from harness import until
+from lib.wait import until
 
 ODD = "\x1b[2J\u202e\x9b\t"
 

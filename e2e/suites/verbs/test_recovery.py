@@ -1,12 +1,13 @@
 """`dump` and `cluster recover`."""
 
 import pytest
-from harness import Cluster, rows, until
+from lib.terminal import Terminal, rows
+from lib.wait import until
 
 
 @pytest.mark.parametrize("form", ["table", "json"])
-def test_the_only_copy_of_a_shard_is_read_out_and_then_given_up(cluster, tmp_path, form):
-    single = Cluster(tmp_path, cluster.offset + 10, 1)
+def test_the_only_copy_of_a_shard_is_read_out_and_then_given_up(same_ports, tmp_path, form):
+    single = Terminal(tmp_path, 1, same_ports)
     try:
         single.run("queue", "create", "jobs", "--type", "quorum")
         channel = single.channel()
@@ -22,7 +23,7 @@ def test_the_only_copy_of_a_shard_is_read_out_and_then_given_up(cluster, tmp_pat
     assert "kept" in single.run("dump", directory, "--queue", "jobs").stdout
     (directory / "raft" / "snapshots" / "1.snapshot").write_text("no snapshot")
 
-    single = Cluster(tmp_path, cluster.offset + 10, 1)
+    single = Terminal(tmp_path, 1, same_ports)
     try:
         until("the damage", lambda: single.run("cluster", "recover", "--dry-run", check=False).returncode == 0)
         plan = {row["RECOVERY"]: row["PLAN"] for row in rows(single.run("cluster", "recover", "--dry-run").stdout)}

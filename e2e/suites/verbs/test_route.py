@@ -7,7 +7,8 @@ import urllib.request
 
 import pika
 import pytest
-from harness import DEADLINE_S, rows
+from lib.terminal import rows
+from lib.wait import DEADLINE_S
 
 
 @pytest.fixture

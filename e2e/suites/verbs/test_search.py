@@ -12,7 +12,7 @@ from urllib.error import HTTPError
 import pika
 import pytest
 from confluent_kafka import Producer
-from harness import DEADLINE_S, until
+from lib.wait import DEADLINE_S, until
 
 
 def search(cluster, place, start="first", **more):

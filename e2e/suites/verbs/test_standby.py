@@ -1,12 +1,12 @@
 """`restore hand-over`, `promote` and `fail-over`."""
 
 import json
-import subprocess
 
-from harness import MILLRACE, until
+from lib.cluster import Standalone
+from lib.wait import until
 
 
-def test_a_standby_is_promoted_after_a_handover(private_cluster, tmp_path):
+def test_a_standby_is_promoted_after_a_handover(private_cluster, tmp_path, request):
     folder, manifest = tmp_path / "store", tmp_path / "cluster.json"
     spec = {"replicas": 1, "storage": {"size": "1Gi"}, "objectStore": {"url": f"file://{folder}"}, "backup": {"interval": "1s"}}
     manifest.write_text(json.dumps({"apiVersion": "millrace.dev/v1alpha1", "kind": "BrokerCluster", "metadata": {"name": "main"}, "spec": spec}))
@@ -14,21 +14,10 @@ def test_a_standby_is_promoted_after_a_handover(private_cluster, tmp_path):
     primary.run("topic", "create", "orders")
     assert "no standby" in primary.fails("restore", "promote")
 
-    kafka, admin, peer = (f"127.0.0.1:{port + primary.offset + 5}" for port in (9092, 9644, 7644))
-    keys = {
-        "node.id": 1,
-        "cluster.id": "standby",
-        "listeners": f"KAFKA://{kafka},ADMIN://{admin},PEER://{peer}",
-        "controller.quorum.voters": f"1@{peer}",
-        "log.dirs": tmp_path / "standby",
-        "millrace.restore.url": f"file://{folder}",
-        "millrace.restore.follow": "true",
-    }
-    config = tmp_path / "standby.properties"
-    config.write_text("".join(f"{key}={value}\n" for key, value in keys.items()))
-    with (tmp_path / "standby.log").open("w") as log:
-        primary.spawned.append(subprocess.Popen([MILLRACE, "broker", "--config", config], stdout=log, stderr=log, text=True))
-    there = {"env": {"MILLRACE_ADMIN": f"http://{admin}"}}
+    standby = Standalone(1, {"millrace.restore.url": f"file://{folder}", "millrace.restore.follow": "true"}, ("KAFKA", "ADMIN", "PEER"))
+    request.addfinalizer(standby.close)
+    standby.launch()
+    there = {"env": {"MILLRACE_ADMIN": f"http://127.0.0.1:{standby.brokers[0].ports['ADMIN']}"}}
     until("the standby", lambda: "is a standby of" in primary.run("restore", "status", check=False, **there).stdout)
     assert "would start the standby" in primary.run("restore", "fail-over", "--dry-run", **there).stdout
     assert "add --yes" in primary.fails("restore", "fail-over", **there)

@@ -7,7 +7,8 @@ import time
 
 import pytest
 from confluent_kafka import Consumer, Producer, TopicPartition
-from harness import DEADLINE_S, MILLRACE
+from lib.terminal import MILLRACE
+from lib.wait import DEADLINE_S
 
 
 @pytest.fixture
@@ -61,7 +62,7 @@ def test_delete_asks_only_on_a_terminal(cluster, topic):
 def test_delete_asks_when_the_kernel_cuts_the_name_of_the_program_inside_a_character(cluster, topic, tmp_path, monkeypatch):
     link = tmp_path / ("a" * 14 + "ü")
     link.symlink_to(MILLRACE)
-    monkeypatch.setattr("harness.MILLRACE", str(link))
+    monkeypatch.setattr("lib.terminal.MILLRACE", str(link))
     code, screen = cluster.terminal("topic", "delete", topic, answer="n")
     assert code == 1 and "nothing was changed" in screen
 

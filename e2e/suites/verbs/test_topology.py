@@ -5,7 +5,8 @@ import json
 import pika
 import pytest
 from confluent_kafka import Producer
-from harness import DEADLINE_S, rows
+from lib.terminal import rows
+from lib.wait import DEADLINE_S
 
 
 def test_exchanges_route_by_their_bindings(cluster, name):
