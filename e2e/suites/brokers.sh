@@ -1,10 +1,13 @@
 # shellcheck shell=bash
 # Sourced by suites that start brokers from properties files. It makes the folder $work, and stops the brokers at exit.
+# The suite has the 200 ports from $port.
 # e2e/lib/binary chooses the binary: MILLRACE, or a build of this checkout.
 suites=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 "$suites/../setup" curl
 work=$(mktemp -d)
 declare -A broker_pids=()
+coproc claim { exec python3 -B "$suites/../lib/ports.py"; }
+read -r port <&"${claim[0]}"
 
 stop_brokers() {
   local rc=$? name

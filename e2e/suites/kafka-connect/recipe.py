@@ -7,28 +7,20 @@ import signal
 import subprocess
 import sys
 import tempfile
-import time
 import urllib.error
 import urllib.request
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from pathlib import Path
 
-import cluster
 import pages
+from lib import cluster
+from lib.ports import free_port
+from lib.program import binary
+from lib.wait import DEADLINE_S, until
 
-PORT_OFFSET = 12160
-REST = f"http://127.0.0.1:{8086 + PORT_OFFSET}"
-DEADLINE_S = 180
+REST = f"http://127.0.0.1:{free_port()}"
 LINES_PER_ROUND = 500
 TOPIC = "ingest.lines"
-
-
-def until(what: str, holds: Callable[[], bool]) -> None:
-    deadline = time.monotonic() + DEADLINE_S
-    while not holds():
-        if time.monotonic() > deadline:
-            raise TimeoutError(what)
-        time.sleep(0.1)
 
 
 def accepted(path: str, config: dict[str, str]) -> bool:
@@ -69,7 +61,7 @@ def copy_through(local: cluster.Local, folder: Path) -> None:
     until("the worker accepts the source", lambda: accepted("/connectors/in/config", reads))
     until("the worker accepts the sink", lambda: accepted("/connectors/out/config", writes))
     sent: list[str] = []
-    brokers = local.brokers()
+    brokers = local.pids()
     assert len(brokers) == 3, brokers
     for victim in [None, *brokers]:
         lines = [str(len(sent) + number) for number in range(LINES_PER_ROUND)]
@@ -90,13 +82,13 @@ def copy_through(local: cluster.Local, folder: Path) -> None:
 
 def main() -> None:
     blocks = {block.language: block.text for block in pages.read(pages.ROOT / "docs/kafka-connect.md").blocks}
-    millrace = cluster.binary()
+    millrace = binary()
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
         (folder / "manifests.yaml").write_text(blocks["yaml"])
         (folder / "connect.properties").write_text(f"{blocks['properties']}listeners={REST}\nplugin.discovery=service_load\n")
         credentials = folder / "data/users/connect"
-        with cluster.running(millrace, folder / "data", "--tls", "--port-offset", PORT_OFFSET, "-f", folder / "manifests.yaml") as local:
+        with cluster.running(millrace, folder / "data", "--tls", "-f", folder / "manifests.yaml") as local:
             subprocess.run(["sh", "-eu", "-c", blocks["sh"]], cwd=folder, env={**os.environ, "CREDENTIALS": str(credentials)}, check=True)
             with worker(sys.argv[1], folder):
                 copy_through(local, folder)

@@ -1,12 +1,12 @@
 """Topics, producers and consumers for the tests of this folder."""
 
 import os
-import time
 import uuid
 from collections.abc import Callable, Iterable
 
 from confluent_kafka import Consumer, Producer
 from confluent_kafka.admin import AdminClient, NewTopic
+from lib.wait import until
 
 BROKERS = {"bootstrap.servers": os.environ["KAFKA"], "log_level": 3}
 PARTITIONS = 4
@@ -55,8 +55,15 @@ class Member:
 
 
 def poll_until(members: list[Member], condition: Callable[[], bool]) -> None:
-    deadline = time.monotonic() + PATIENCE_S
-    while not condition():
-        assert time.monotonic() < deadline, [(member.assigned(), len(member.numbers)) for member in members]
+    def holds() -> bool:
+        if condition():
+            return True
         for member in members:
             member.poll()
+        return False
+
+    try:
+        until("the members", holds, PATIENCE_S)
+    except AssertionError as error:
+        error.add_note(str([(member.assigned(), len(member.numbers)) for member in members]))
+        raise

@@ -1,24 +1,24 @@
 """A topic-fed queue gets each record of its topic, or counts it, or makes a dead letter of it."""
 
+import contextlib
 import json
 import os
 import re
 import signal
 import subprocess
-import sys
-import time
 import urllib.request
 from pathlib import Path
 
 import confluent_kafka
 import pika
 import pytest
-
-sys.path.append(str(Path(__file__).resolve().parents[2] / "lib"))
-import cluster as local_mode
+from lib import cluster as local_mode
+from lib.ports import free_offset
+from lib.wait import eventually
 
 MILLRACE = os.environ["MILLRACE"]
-OFFSET = 12040
+CLAIM = contextlib.ExitStack()
+OFFSET = CLAIM.enter_context(free_offset())
 KAFKA, AMQP, ADMIN = (port + OFFSET for port in (9092, 5672, 9644))
 DEADLINE_S = 60
 # A shard takes commands of half a file of the write-ahead log.
@@ -43,15 +43,11 @@ def local(tmp_path_factory):
 
 
 def await_equal(read, expected):
-    deadline = time.monotonic() + DEADLINE_S
-    while True:
-        try:
-            assert read() == expected
-            return
-        except (AssertionError, OSError):
-            if time.monotonic() > deadline:
-                raise
-            time.sleep(0.1)
+    def is_equal():
+        assert read() == expected
+        return True
+
+    eventually(is_equal, DEADLINE_S)
 
 
 def admin(path, method="GET", body=None):
@@ -178,12 +174,12 @@ def test_the_count_outlives_the_leader_and_a_restart_of_all_brokers(local):
     produce("lasting", [b"new"])
     await_equal(lambda: skipped("lasting"), (85, [85]))
     for victims in (f"broker-{queue('lasting')['leader']}", "broker-"):
-        await_equal(lambda: len(local.brokers()), 3)
-        killed = [pid for pid in local.brokers() if victims in Path(f"/proc/{pid}/cmdline").read_text()]
+        await_equal(lambda: len(local.pids()), 3)
+        killed = [pid for pid in local.pids() if victims in Path(f"/proc/{pid}/cmdline").read_text()]
         assert killed
         for pid in killed:
             os.kill(pid, signal.SIGKILL)
-        await_equal(lambda killed=killed: set(killed) & set(local.brokers()), set())
+        await_equal(lambda killed=killed: set(killed) & set(local.pids()), set())
         await_equal(lambda: skipped("lasting"), (85, [85]))
     assert bodies("lasting", b"new") == [*numbers(0, 10), *numbers(95, 100), b"new"]
     await_equal(lambda: skipped("lasting"), (85, [85]))

@@ -5,13 +5,12 @@ import json
 import os
 import socket
 import subprocess
-import sys
 import tempfile
 import unittest
 from pathlib import Path
 
-sys.path.append(str(Path(__file__).resolve().parents[2] / "lib"))
-import cluster
+from lib import cluster
+from lib.ports import free_offset
 
 MILLRACE = os.environ["MILLRACE"]
 SCHEMAS = Path(__file__).parent / "schemas"
@@ -24,18 +23,18 @@ def schema(*arguments, fails=False):
 
 
 @contextlib.contextmanager
-def local(offset, *options):
+def local(*options):
     """Yields the folder of a cluster with one broker, and the lines of its ready file."""
     with (
         tempfile.TemporaryDirectory() as name,
-        cluster.running(MILLRACE, Path(name) / "data", "--brokers", 1, "--port-offset", offset, *options) as started,
+        cluster.running(MILLRACE, Path(name) / "data", "--brokers", 1, *options) as started,
     ):
         yield Path(name), started.addresses()
 
 
 class CommandLine(unittest.TestCase):
     def test_an_export_keeps_every_id_in_a_secured_cluster(self):
-        with local(12180) as (folder, ready), local(12190, "--tls") as (other, _):
+        with local() as (folder, ready), local("--tls") as (other, _):
             source, target = ["--registry", ready["registry"]], ["--credentials", other / "data/users/admin"]
             for ending, name, context in (("avsc", "base.Money", ""), ("json", "money.json", ":.web:"), ("proto", "money.proto", "")):
                 schema(*source, "register", f"{context}z/{ending}", SCHEMAS / f"money.{ending}")
@@ -62,7 +61,7 @@ class CommandLine(unittest.TestCase):
 
     def test_local_mode_starts_beside_another_registry(self):
         for options in ([], ["--tls"]):
-            with socket.create_server(("127.0.0.1", 8081 + 12180)), local(12180, *options) as (_, ready):
+            with free_offset() as offset, socket.create_server(("127.0.0.1", 8081 + offset)), local("--port-offset", offset, *options) as (_, ready):
                 self.assertNotIn("registry", ready)
-        with local(12180, "--no-registry") as (_, ready):
+        with local("--no-registry") as (_, ready):
             self.assertNotIn("registry", ready)

@@ -7,6 +7,7 @@ import time
 
 import pytest
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer
+from lib import wait
 
 CREDENTIALS = pathlib.Path(os.environ["CREDENTIALS"])
 MESSAGES = [b"%d" % i + b"x" * i * 2000 for i in range(20)]
@@ -40,10 +41,12 @@ LOGINS = {
 
 
 def until(holds, step):
-    deadline = time.monotonic() + PATIENCE_S
-    while not holds():
-        assert time.monotonic() < deadline
+    def holds_or_steps():
+        if holds():
+            return True
         step()
+
+    wait.until("the clients", holds_or_steps, PATIENCE_S)
 
 
 def send(producer, topic, values):
