@@ -99,7 +99,7 @@ class Millrace(Target):
             broker.await_ready()
 
     def millrace(self, *words: str, broker: int = 0) -> str:
-        return self.cluster.brokers[broker].millrace(*words, env={"MILLRACE_MANAGEMENT": f"http://guest:guest@{HOST}:{self.port('management', broker)}"})
+        return self.cluster.brokers[broker % self.brokers].millrace(*words, env={"MILLRACE_MANAGEMENT": f"http://guest:guest@{HOST}:{self.port('management', broker)}"})
 
     def put(self, path: str, body: object) -> Any:
         """Calls the admin API."""

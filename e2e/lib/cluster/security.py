@@ -36,9 +36,10 @@ def close(folder: Path, listeners: tuple[str, ...]) -> dict[str, Any]:
     (folder / "users").write_bytes(subprocess.check_output([program.binary(), "amqp-user", "admin"], input=PASSWORD.encode()))
     # A listener such as MQTTS has TLS by its name.
     protocols = (f"{name}:{'SASL_SSL' if name == 'KAFKA' else 'SSL'}" for name in listeners if not name.endswith("S"))
-    return {
+    # A broker refuses mechanisms that no listener uses.
+    sasl = {"sasl.enabled.mechanisms": "SCRAM-SHA-512"} if "KAFKA" in listeners else {}
+    return sasl | {
         "listener.security.protocol.map": ",".join(protocols),
-        "sasl.enabled.mechanisms": "SCRAM-SHA-512",
         "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
         "millrace.amqp.users.file": folder / "users",
         "millrace.amqp.guest.loopback": "false",
