@@ -4,6 +4,6 @@ from lib.cluster.base import Cluster
 from lib.cluster.broker import Broker
 from lib.cluster.local import Local, launch, plugin_ports, running, start
 from lib.cluster.security import PASSWORD
-from lib.cluster.standalone import LISTENERS, Standalone, single
+from lib.cluster.standalone import LISTENERS, Single, Standalone
 
-__all__ = ["LISTENERS", "PASSWORD", "Broker", "Cluster", "Local", "Standalone", "launch", "plugin_ports", "running", "single", "start"]
+__all__ = ["LISTENERS", "PASSWORD", "Broker", "Cluster", "Local", "Single", "Standalone", "launch", "plugin_ports", "running", "start"]

@@ -140,20 +140,17 @@ class Standalone(Cluster):
 
 
 class Single(Broker):
-    """The only broker of its cluster."""
+    """The only broker of a cluster. It runs at once, and the caller closes it."""
 
-    def __init__(self, cluster: Standalone) -> None:
-        super().__init__(0, cluster.folder, cluster.brokers[0].ports)
-        cluster.brokers[0], self.close = self, cluster.close
+    def __init__(self, settings: Mapping[str, Any] | None = None, cgroup: Path | None = None, listeners: tuple[str, ...] = LISTENERS) -> None:
+        self.cluster = Standalone(1, settings, listeners)
+        super().__init__(0, self.cluster.folder, self.cluster.brokers[0].ports)
+        self.cgroup, self.cluster.brokers = cgroup, [self]
+        try:
+            self.cluster.start()
+        except BaseException:
+            self.close()
+            raise
 
-
-def single(settings: Mapping[str, Any] | None = None, cgroup: Path | None = None, listeners: tuple[str, ...] = LISTENERS) -> Single:
-    """One running broker, which the caller closes."""
-    cluster = Standalone(1, settings, listeners)
-    broker = Single(cluster)
-    broker.cgroup = cgroup
-    with contextlib.ExitStack() as failing:
-        failing.callback(cluster.close)
-        cluster.start()
-        failing.pop_all()
-    return broker
+    def close(self) -> None:
+        self.cluster.close()

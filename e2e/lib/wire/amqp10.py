@@ -2,7 +2,7 @@
 
 import struct
 from collections.abc import Mapping
-from typing import Any
+from typing import Any, BinaryIO
 
 from lib.wire import connect
 from lib.wire.packets import Reader
@@ -117,6 +117,25 @@ def fields_of(message: bytes) -> dict[str, Any]:
     return fields
 
 
+def frame(body: bytes, channel: int = 0, is_sasl: bool = False) -> bytes:
+    return struct.pack(">IBBH", 8 + len(body), 2, is_sasl, channel) + body
+
+
+def performative(code: int, *fields: Typed, payload: bytes = b"", channel: int = 0) -> bytes:
+    return frame(encode(described(code, *fields)) + payload, channel, code >= SASL_MECHANISMS)
+
+
+def read_frame(stream: BinaryIO) -> tuple[int, int, list[Any], bytes, int]:
+    """The channel, the code, the typed fields, the payload and the size. Absent fields are None. An empty frame has the code 0."""
+    header = stream.read(8)
+    if not header:
+        raise EOFError("the broker has closed the socket")
+    size, _, _, channel = struct.unpack(">IBBH", header)
+    reader = Reader(stream.read(size - 8))
+    code, (_, fields) = decode(reader)[1] if size > 8 else (0, ("list", []))
+    return channel, code, fields + [None] * 14, reader.read(), size
+
+
 class Client:
     """It has one session with one link."""
 
@@ -140,20 +159,14 @@ class Client:
         assert self.input.read(8) == header
 
     def send(self, code: int, *fields: Typed, payload: bytes = b"") -> None:
-        body = encode(described(code, *fields)) + payload
-        self.socket.sendall(struct.pack(">IBBH", 8 + len(body), 2, code == SASL_INIT, 0) + body)
+        self.socket.sendall(performative(code, *fields, payload=payload))
 
     def expect(self, wanted: int) -> tuple[list[Any], bytes]:
         while True:
-            header = self.input.read(8)
-            assert header, "the broker has closed the connection"
-            reader = Reader(self.input.read(struct.unpack(">I", header[:4])[0] - 8))
-            if not reader.has_more():
-                continue
-            code, (_, fields) = decode(reader)[1]
+            _, code, fields, payload, _ = read_frame(self.input)
             if code == wanted:
-                return fields + [None] * 14, reader.read()
-            assert code == FLOW, f"the broker has sent the performative {code:#x}: {fields}"
+                return fields, payload
+            assert code in (0, FLOW), f"the broker has sent the performative {code:#x}: {fields}"
 
     def publish(self, key: str, message: bytes) -> None:
         if self.sent == 0:

@@ -1,12 +1,11 @@
 """A client of AMQP 1.0 that sends exactly the frames that a case names, and grants no credit or window by itself."""
 
 import ssl
-import struct
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from lib.wire import connect
+from lib.wire import amqp10, connect
 from lib.wire.amqp10 import (
     APPLICATION_PROPERTIES,
     ATTACH,
@@ -27,13 +26,12 @@ from lib.wire.amqp10 import (
     TARGET,
     TRANSFER,
     VALUE,
-    decode,
     described,
-    encode,
     fields_of,
+    performative,
+    read_frame,
     section,
 )
-from lib.wire.packets import Reader
 
 ACCEPTED, REJECTED, RELEASED, MODIFIED = range(0x24, 0x28)
 SASL_HEADER, AMQP_HEADER = b"AMQP\3\1\0\0", b"AMQP\0\1\0\0"
@@ -182,22 +180,17 @@ class Connection:
         return session
 
     def send(self, channel: int, code: int, *fields: Any, payload: bytes = b"") -> None:
-        self.send_body(channel, encode(composite(code, *fields)) + payload, code >= SASL_MECHANISMS)
+        self.socket.sendall(performative(code, *map(typed, fields), payload=payload, channel=channel))
 
     def send_body(self, channel: int, body: bytes, is_sasl: bool = False) -> None:
-        self.socket.sendall(struct.pack(">IBBH", 8 + len(body), 2, is_sasl, channel) + body)
+        self.socket.sendall(amqp10.frame(body, channel, is_sasl))
 
     def read(self) -> Frame:
         """An empty frame has the code 0."""
-        header = self.input.read(8)
-        if not header:
-            raise EOFError("the broker has closed the socket")
-        size, _, _, channel = struct.unpack(">IBBH", header)
-        reader = Reader(self.input.read(size - 8))
-        code, fields = plain(decode(reader)) if size > 8 else (0, [])
+        channel, code, fields, payload, size = read_frame(self.input)
         if code == TRANSFER:
             self.sessions[channel].transfers_received += 1
-        return Frame(channel, code, fields + [None] * 14, reader.read(), size)
+        return Frame(channel, code, [plain(value) for value in fields], payload, size)
 
     def expect(self, code: int, channel: int = 0, handle: int | None = None, where: Callable[[Frame], Any] = lambda _: True) -> Frame:
         """The first such frame. Others stay unread."""

@@ -4,6 +4,7 @@ Needs kafka-python."""
 
 import struct
 import time
+from typing import BinaryIO
 
 from kafka.record.default_records import DefaultRecordBatchBuilder
 from lib.cluster import Broker
@@ -15,14 +16,22 @@ LATEST, EARLIEST, MAX_TIMESTAMP, EARLIEST_LOCAL, LATEST_TIERED, EARLIEST_PENDING
 STORAGE_ERROR = 56
 
 
-def call(port: int, key: int, version: int, body: bytes) -> bytes:
+def request(key: int, version: int, body: bytes) -> bytes:
+    """Without a client id. A flexible request's body begins with the header's count of tagged fields."""
+    return struct.pack(">ihhih", len(body) + 10, key, version, 1, -1) + body
+
+
+def read_answer(stream: BinaryIO) -> bytes:
     """The answer after its correlation id."""
-    request = struct.pack(">hhih", key, version, 0, -1) + body
+    if len(size := stream.read(4)) < 4:
+        raise ConnectionResetError
+    return stream.read(int.from_bytes(size))[4:]
+
+
+def call(port: int, key: int, version: int, body: bytes) -> bytes:
     with connect(port) as connection, connection.makefile("rb") as answer:
-        connection.sendall(struct.pack(">i", len(request)) + request)
-        if len(size := answer.read(4)) < 4:
-            raise ConnectionResetError
-        return answer.read(int.from_bytes(size))[4:]
+        connection.sendall(request(key, version, body))
+        return read_answer(answer)
 
 
 def first_partition(topic: str) -> bytes:

@@ -17,6 +17,7 @@ from lib.api import Refused
 from lib.cluster import Broker
 from lib.wait import until
 from lib.wire import connect
+from lib.wire.kafka import request
 
 CLOSED = "the broker has closed the connection"
 NOT_COORDINATING = {14, 15, 16}
@@ -97,7 +98,7 @@ class Kafka(Connection):
         super().__init__(broker, "KAFKA", source)
 
     def calls(self, key: int, version: int, bodies: Iterable[bytes], window: int = 100) -> Iterator[bytes]:
-        requests = (struct.pack(">ihhih", len(body) + 10, key, version, 1, -1) + body for body in bodies)
+        requests = (request(key, version, body) for body in bodies)
         return self.pipeline(requests, lambda: self.read(int.from_bytes(self.read(4), "big"))[4:], window)
 
     def call(self, key: int, version: int, body: bytes) -> bytes:

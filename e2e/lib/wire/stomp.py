@@ -3,6 +3,7 @@
 import ssl
 import uuid
 from dataclasses import dataclass
+from typing import BinaryIO
 
 from lib.wire import connect
 
@@ -11,8 +12,12 @@ from lib.wire import connect
 class Frame:
     command: str
     # Not unescaped.
-    lines: list[tuple[str, str]]
+    raw_lines: list[tuple[bytes, bytes]]
     body: bytes
+
+    @property
+    def lines(self) -> list[tuple[str, str]]:
+        return [(name.decode(errors="replace"), value.decode(errors="replace")) for name, value in self.raw_lines]
 
     @property
     def headers(self) -> dict[str, str]:
@@ -26,6 +31,18 @@ def encode(command: str, body: bytes = b"", **headers: object) -> bytes:
     """An underscore in a name stands for a hyphen. A header that is None is left out."""
     lines = [f"{name.replace('_', '-')}:{value}" for name, value in headers.items() if value is not None]
     return "\n".join([command, *lines, "", ""]).encode() + body + b"\0"
+
+
+def read_frame(stream: BinaryIO) -> Frame:
+    while (command := stream.readline()) == b"\n":
+        pass
+    assert command, "the broker has closed the connection"
+    lines = []
+    while line := stream.readline()[:-1]:
+        lines.append(line.partition(b":")[::2])
+    body = stream.read(int(dict(reversed(lines)).get(b"content-length", 0)))
+    assert stream.read(2) == b"\0\n"
+    return Frame(command.decode().strip(), lines, body)
 
 
 class Raw:
@@ -42,13 +59,7 @@ class Raw:
         self.socket.sendall(encode(command, body, **headers))
 
     def read(self) -> Frame:
-        while (command := self.input.readline()) == b"\n":
-            pass
-        assert command, "the broker has closed the connection"
-        lines = [line[:-1].decode(errors="replace").partition(":")[::2] for line in iter(self.input.readline, b"\n")]
-        body = self.input.read(int(dict(lines).get("content-length", 0)))
-        assert self.input.read(2) == b"\0\n"
-        return Frame(command.decode().strip(), lines, body)
+        return read_frame(self.input)
 
     def reply(self) -> Frame:
         """The next frame that is no MESSAGE."""

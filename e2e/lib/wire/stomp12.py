@@ -5,6 +5,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from lib.wire import connect
+from lib.wire.stomp import read_frame
 
 ESCAPES = {b"\\": b"\\\\", b":": b"\\c", b"\n": b"\\n", b"\r": b"\\r"}
 ESCAPED = {escape: character for character, escape in ESCAPES.items()}
@@ -30,19 +31,13 @@ class Client:
         self.socket.sendall(b"\n".join(lines) + b"\n\n" + body + b"\0")
 
     def expect(self, wanted: bytes) -> tuple[dict[str, bytes], bytes]:
-        while (command := self.input.readline()) == b"\n":
-            pass
-        assert command, "the broker has closed the connection"
+        frame = read_frame(self.input)
+        assert frame.command.encode() == wanted, frame
         headers: dict[str, bytes] = {}
-        while line := self.input.readline()[:-1]:
-            name, value = line.split(b":", 1)
+        for name, value in frame.raw_lines:
             # Of repeated headers the first counts.
             headers.setdefault(unescape(name).decode(), unescape(value))
-        body = self.input.read(int(headers.get("content-length", 0)))
-        while (byte := self.input.read(1)) not in (b"\0", b""):
-            body += byte
-        assert command[:-1] == wanted, (command, headers, body)
-        return headers, body
+        return headers, frame.body
 
     def publish(self, key: str, message: Mapping[str, Any]) -> None:
         headers = dict(message)

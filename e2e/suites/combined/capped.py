@@ -13,7 +13,7 @@ from typing import Any
 from cases import PROMPT
 from lib.api import Refused
 from lib.clients import send
-from lib.cluster import Broker, single
+from lib.cluster import Broker, Single
 
 KIB, MIB = 1 << 10, 1 << 20
 CAP_BYTES, SCHEMA_COST_BYTES = 512 * MIB, 128 * MIB
@@ -75,7 +75,7 @@ class Capped(unittest.TestCase):
 
     def start(self, settings: dict[str, Any] | None = None, cost_max: int = CAP_BYTES) -> Broker:
         """At the end of the test the broker must be ready, and must have grown by less than `cost_max`. Prints its peak."""
-        broker = single(PROMPT | (settings or {}), self.cgroup)
+        broker = Single(PROMPT | (settings or {}), self.cgroup)
         self.addCleanup(broker.close)
         self.addCleanup(self.judge, broker, peak(broker), cost_max)
         return broker

@@ -8,7 +8,7 @@ import unittest
 from pathlib import Path
 from typing import Any, ClassVar
 
-from lib.cluster import Broker, single
+from lib.cluster import Broker, Single
 from lib.wait import DEADLINE_S
 
 # Periodic work happens at once.
@@ -34,7 +34,7 @@ class Case(unittest.TestCase):
         return str(path)
 
     def start(self, settings: dict[str, Any] | None = None) -> Broker:
-        broker = single(PROMPT | (settings or {}))
+        broker = Single(PROMPT | (settings or {}))
         self.addCleanup(broker.close)
         return broker
 
@@ -70,7 +70,7 @@ class SharedBroker(Case):
 
     @classmethod
     def setUpClass(cls) -> None:
-        cls.broker = single(PROMPT)
+        cls.broker = Single(PROMPT)
         cls.addClassCleanup(cls.broker.close)
 
 

@@ -3,7 +3,6 @@
 import contextlib
 import io
 import itertools
-import struct
 from typing import Any
 
 from lib.api import GUEST, Refused
@@ -135,21 +134,15 @@ class Amqp10:
         self.unread: list[tuple[int, list[Any], bytes]] = []
 
     def send(self, code: int, *fields: Any, payload: bytes = b"") -> None:
-        body = amqp10.encode(described(code, *fields)) + payload
         with contextlib.suppress(ConnectionError):
-            self.socket.sendall(struct.pack(">IBBH", 8 + len(body), 2, code >= amqp10.SASL_MECHANISMS, 0) + body)
+            self.socket.sendall(amqp10.performative(code, *fields, payload=payload))
 
     def expect(self, wanted: int) -> tuple[list[Any], bytes]:
         while not (found := [frame for frame in self.unread if frame[0] == wanted]):
-            header = self.input.read(8)
-            assert header, "the broker has closed the connection"
-            reader = packets.Reader(self.input.read(int.from_bytes(header[:4]) - 8))
-            if reader.has_more():
-                code, (_, fields) = amqp10.decode(reader)[1]
-                fields += [None] * 14
-                if code in (amqp10.DETACH, amqp10.END, amqp10.CLOSE) and (error := fields[2 if code == amqp10.DETACH else 0]):
-                    raise Refused(*(part[1].decode() for part in error[1][1][1][:2]))
-                self.unread.append((code, fields, reader.read()))
+            _, code, fields, payload, _ = amqp10.read_frame(self.input)
+            if code in (amqp10.DETACH, amqp10.END, amqp10.CLOSE) and (error := fields[2 if code == amqp10.DETACH else 0]):
+                raise Refused(*(part[1].decode() for part in error[1][1][1][:2]))
+            self.unread.append((code, fields, payload))
         self.unread.remove(found[0])
         return found[0][1:]
 

@@ -21,7 +21,7 @@ from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, C
 from entrances import BY_TAG, ROWS, WITHOUT_EFFECT
 from lib.api import Refused
 from lib.clients import event, send
-from lib.cluster import single
+from lib.cluster import Single
 from lib.servers.provider import Provider
 from lib.wait import until
 from plugin_entrances import NARROW
@@ -46,7 +46,7 @@ def provider():
 
 def plugin_broker(has_acls):
     settings = PROMPT | provider().settings | {"millrace.amqp.address.v1": "true", "millrace.mqtt.state.topic.partitions": 1}
-    return single(settings | (AUTHORIZER if has_acls else {}), listeners=ALL_LISTENERS)
+    return Single(settings | (AUTHORIZER if has_acls else {}), listeners=ALL_LISTENERS)
 
 
 def sources(folder):
@@ -310,7 +310,7 @@ class Entrances(unittest.TestCase):
                 self.assertIsNone(scene.refusal(row, needs, **options))
 
     def check(self, has_acls):
-        broker = single(PROMPT | (AUTHORIZER if has_acls else {}))
+        broker = Single(PROMPT | (AUTHORIZER if has_acls else {}))
         self.addCleanup(broker.close)
         self.check_rows(broker, has_acls, ROWS)
         self.check_tags(Scene(broker, has_acls))

@@ -9,7 +9,7 @@ import unittest
 from cases import PROMPT
 from confluent_kafka import AcknowledgeType, Consumer, ShareConsumer
 from lib.clients import event, send
-from lib.cluster import single
+from lib.cluster import Single
 from lib.wait import until
 from pairs import Feature, table
 
@@ -143,7 +143,7 @@ FEATURES = {
 
 class Pairs(unittest.TestCase):
     def check(self, is_share, refused=()):
-        broker = single(PROMPT)
+        broker = Single(PROMPT)
         self.addCleanup(broker.close)
         problems = table(functools.partial(Group, broker, broker.producer(), is_share), FEATURES, refused)
         self.assertEqual(len(problems), 0, "\n".join(["", *problems]))

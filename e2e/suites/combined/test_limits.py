@@ -13,7 +13,7 @@ from cases import PROMPT
 from confluent_kafka import Consumer, TopicPartition
 from lib.api import GUEST, Refused
 from lib.clients import event, send
-from lib.cluster import single
+from lib.cluster import Single
 from lib.wait import DEADLINE_S, until
 
 
@@ -211,7 +211,7 @@ class Limits(Capped):
             if not re.search(os.environ.get("LIMITS", ""), name):
                 continue
             with self.subTest(name):
-                broker = single(PROMPT, self.cgroup)
+                broker = Single(PROMPT, self.cgroup)
                 try:
                     self.measure(broker, name, limit, act, cost_max)
                 finally:

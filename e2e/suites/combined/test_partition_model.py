@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from cases import PROMPT
 from confluent_kafka import ShareConsumer
 from lib.clients import send
-from lib.cluster import single
+from lib.cluster import Single
 from lib.wait import DEADLINE_S, until
 
 ROUNDS, STEPS, KEYS = 4, 25, 5
@@ -185,7 +185,7 @@ class Model(unittest.TestCase):
     def run_seeds(self, is_compacted, settings):
         for seed in map(int, os.environ.get("SEEDS", "1 2").split()):
             with self.subTest(seed=seed):
-                broker = single(PROMPT | settings)
+                broker = Single(PROMPT | settings)
                 self.addCleanup(broker.close)
                 partition = Partition(broker, seed, is_compacted)
                 for _ in range(ROUNDS):

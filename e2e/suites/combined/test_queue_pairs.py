@@ -10,7 +10,7 @@ import pika
 from cases import PROMPT
 from lib.api import Refused
 from lib.clients import event, send
-from lib.cluster import single
+from lib.cluster import Single
 from lib.wait import DEADLINE_S, until
 from pairs import Feature, table
 
@@ -261,7 +261,7 @@ OF_CLASSIC = OF_ALL | {"ttl", "expires", "length", "reject-publish", "dead-lette
 
 class Pairs(unittest.TestCase):
     def check(self, kind, offered, refused=()):
-        broker = single(PROMPT)
+        broker = Single(PROMPT)
         self.addCleanup(broker.close)
         foreign = [pair for pair in itertools.combinations(FEATURES, 2) if not set(pair) <= offered]
         problems = table(functools.partial(Queue, broker, broker.producer(), kind), FEATURES, [*foreign, *refused])

@@ -5,7 +5,7 @@ import unittest
 from cases import PROMPT, metric
 from confluent_kafka import Consumer
 from lib.clients import send
-from lib.cluster import single
+from lib.cluster import Single
 from lib.wait import until
 
 WAITING = r'millrace_share_retention_waiting_partitions\{group="g"\}'
@@ -13,7 +13,7 @@ WAITING = r'millrace_share_retention_waiting_partitions\{group="g"\}'
 
 class Retention(unittest.TestCase):
     def test_a_gauge_names_the_group_while_retention_waits_for_its_dead_letters(self):
-        broker = single(PROMPT | {"auto.create.topics.enable": "false"})
+        broker = Single(PROMPT | {"auto.create.topics.enable": "false"})
         self.addCleanup(broker.close)
         broker.topic("orders")
         policy = {"topics": ["orders"], "topic_prefix": "g", "dead_letter_topic": "g.dlq", "max_attempts": 1, "max_held_records": 9}
@@ -39,7 +39,7 @@ class Retention(unittest.TestCase):
         self.assertEqual([one.value() for one in broker.read("g.dlq")], [b"parked"])
 
     def test_the_unread_records_of_a_parked_key_become_dead_letters_in_a_group_at_its_limit(self):
-        broker = single(PROMPT)
+        broker = Single(PROMPT)
         self.addCleanup(broker.close)
         broker.topic("orders")
         policy = {"topics": ["orders"], "topic_prefix": "g", "dead_letter_topic": "g.dlq", "max_attempts": 1, "max_held_records": 9}

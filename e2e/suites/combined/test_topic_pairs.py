@@ -10,7 +10,7 @@ from cases import PROMPT
 from confluent_kafka import TIMESTAMP_LOG_APPEND_TIME
 from lib.api import Refused
 from lib.clients import event, send
-from lib.cluster import single
+from lib.cluster import Single
 from lib.wait import DEADLINE_S, until
 from pairs import Feature, table
 
@@ -188,7 +188,7 @@ FEATURES = {
 class Pairs(unittest.TestCase):
     def test_topic(self):
         store = self.enterContext(tempfile.TemporaryDirectory())
-        broker = single(PROMPT | {"millrace.object.store.url": f"file://{store}"})
+        broker = Single(PROMPT | {"millrace.object.store.url": f"file://{store}"})
         self.addCleanup(broker.close)
         problems = table(functools.partial(Topic, broker), FEATURES, [("compaction", "tiering")])
         self.assertEqual(len(problems), 0, "\n".join(["", *problems]))
