@@ -84,9 +84,7 @@ impl Local {
 
     /// Whether a cut at `offset` removes records that have replaced others. Only an unclean election cuts so far.
     pub(crate) fn is_compacted_beyond(&self, offset: Offset) -> bool {
-        // A copy has the gaps of its source.
-        let compacted_to = self.log.compacted_to().max(self.leader_compacted_to);
-        offset < compacted_to.max(self.reader.purged().below)
+        offset < self.log.compacted_to().max(self.reader.purged().below)
     }
 }
 
