@@ -167,7 +167,8 @@ impl Guarded {
             if is_ready {
                 return hosted.written(version).await;
             }
-            if needed.is_empty() {
+            // A parked record that compaction keeps stays in the list.
+            if needed.iter().all(|offset| names.contains_key(offset)) {
                 changes.changed().await.map_err(|_| Error::Unloaded)?;
                 continue;
             }
