@@ -184,6 +184,17 @@ impl Attached {
         self.is_known
     }
 
+    /// Its host has refused it for now. A resume would attach it all the same.
+    pub(super) fn was_refused(&mut self) {
+        self.is_known = false;
+    }
+
+    /// Returns the state for another consume after [`Self::was_refused`].
+    pub(super) fn ask_again(&mut self) -> (Arc<Queue>, Resume) {
+        self.is_known = !matches!(self.queue.kind, QueueKind::Quorum { .. });
+        (self.queue.clone(), self.resume)
+    }
+
     /// Its shard has heard of it, and of so many settlements.
     pub(super) fn arrived(&mut self, settled: usize) {
         self.is_known = true;

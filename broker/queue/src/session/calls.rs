@@ -10,6 +10,7 @@ use machine::metadata::image::{Queue, QueueKind};
 use machine::queue::Credit;
 use tokio::sync::oneshot;
 
+use super::attached::Attached;
 use super::{ChannelId, Consumer, Delivery, GETTER, Session, Shared, delivery};
 use crate::fence::DeletionFence;
 use crate::links::{Batch, Links};
@@ -383,19 +384,21 @@ impl Entered {
     async fn answer_when_open(&self, mut call: Call) -> Result<Reply, TimedOut> {
         loop {
             match call.answer().await? {
-                Reply::Closed => sleep(CLOSED_INTERVAL).await,
+                Reply::Closed => self.change(Attached::was_refused),
                 reply => return Ok(reply),
-            }
-            let entered = {
-                let consumers = self.caller.shared.consumers.lock();
-                let attached = consumers.get(&self.consumer.0);
-                attached.map(|attached| (attached.queue.clone(), attached.resume))
             };
-            let Some((queue, resume)) = entered else {
+            sleep(CLOSED_INTERVAL).await;
+            let Some((queue, resume)) = self.change(Attached::ask_again) else {
                 return Ok(Reply::NotFound);
             };
             call = self.caller.call(&queue, |call| Op::Consume(resume, call));
         }
+    }
+
+    /// `None` if the consumer has left with its channel.
+    fn change<T>(&self, change: impl FnOnce(&mut Attached) -> T) -> Option<T> {
+        let mut consumers = self.caller.shared.consumers.lock();
+        consumers.get_mut(&self.consumer.0).map(change)
     }
 
     /// By method, so that the whole of it moves into the future that calls this.
