@@ -292,6 +292,14 @@ impl Membership {
         Some(Arc::new(all))
     }
 
+    /// The topics that any member names under any of its protocols, also before the first is chosen.
+    pub(super) fn named_topics(&self) -> BTreeSet<Arc<str>> {
+        let consumers = self.members.values().filter(|_| self.is_consumer());
+        let protocols = consumers.flat_map(|member| member.protocols.iter());
+        let named = protocols.filter_map(|protocol| subscription::topics(&protocol.metadata));
+        named.flatten().collect()
+    }
+
     /// Unknown subscriptions of consumers protect every topic.
     pub(super) fn subscribes_to(&self, topic: &str) -> bool {
         match &self.topics {

@@ -296,6 +296,15 @@ impl State {
         })
     }
 
+    /// The topics to which the group's members subscribe, whether or not they have an assignment yet.
+    pub fn subscriptions(&self, group: &str) -> BTreeSet<Arc<str>> {
+        let topics = self.groups.get(group).map(|group| match &group.modern {
+            Some(modern) => modern.named_topics().cloned().collect(),
+            None => group.membership.named_topics(),
+        });
+        topics.unwrap_or_default()
+    }
+
     /// `None` when the group never committed there, or the offset is gone.
     pub fn committed(&self, group: &str, topic: &str, partition: i32) -> Option<&Committed> {
         self.groups.get(group)?.offsets.get(topic)?.get(&partition)

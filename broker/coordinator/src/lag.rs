@@ -19,7 +19,7 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::sync::{Arc, Weak};
 
-use api::admin::{Group, GroupMember, GroupPartition, GroupRisk, GroupSummary};
+use api::admin::{Group, GroupMember, GroupPartition, GroupRisk, GroupSummary, MemberPartitions};
 use broker_coordinator_machine::{Description, GroupId, State};
 use machine::metadata::group;
 use machine::metadata::image::Image;
@@ -54,6 +54,7 @@ struct Standing {
     /// False for a declared group that no client has created.
     exists: bool,
     membership: Vec<GroupMember>,
+    subscriptions: BTreeSet<Arc<str>>,
     offsets: Vec<Committed>,
     /// False while the state of a share group cannot be read.
     has_all_offsets: bool,
@@ -152,8 +153,18 @@ async fn measure(inner: &Inner, memory: &mut Memory, seen: &mut held_back::Seen)
 }
 
 /// The groups of this broker as they are now. No leader is asked, so they have no lag.
+/// A group's first member also has each subscribed topic, without partitions.
 pub(super) async fn unmeasured(inner: &Inner) -> Report {
-    let (standings, partitions) = standings(inner).await;
+    let (mut standings, partitions) = standings(inner).await;
+    for standing in &mut standings {
+        if let Some(first) = standing.membership.first_mut() {
+            let subscribed = standing.subscriptions.iter().map(|topic| MemberPartitions {
+                topic: topic.to_string(),
+                partitions: Vec::new(),
+            });
+            first.assigned.extend(subscribed);
+        }
+    }
     let measurement = Measurement {
         image: &inner.metadata.image(),
         positions: HashMap::new(),
@@ -226,6 +237,7 @@ fn look(state: &State) -> Vec<Standing> {
                 description: state.describe(id)?,
                 exists: true,
                 membership: Vec::new(),
+                subscriptions: state.subscriptions(id),
                 offsets: offsets(id),
                 has_all_offsets: true,
                 unstarted: Vec::new(),

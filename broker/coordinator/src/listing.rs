@@ -45,7 +45,7 @@ impl Coordinators {
         self.complete_list(AsOf::LastMeasurement).await
     }
 
-    /// As [`Self::every_group`], with the present members and commits, and without lag.
+    /// As [`Self::every_group`], with the present members and commits, and without lag. Subscribed topics count as assigned.
     ///
     /// # Errors
     /// [`Incomplete`].

@@ -2,12 +2,26 @@
 
 use api::admin::{Binding, ErrorCode};
 use api::client::Admin;
-use kafka_wire::messages::{consumer_group_heartbeat, find_coordinator};
+use kafka_wire::messages::{consumer_group_heartbeat, find_coordinator, join_group};
 use serde_json::{from_value, json};
 use tokio::time::timeout;
 
 use crate::cluster::{Cluster, LONG};
 use crate::kafka::{client::Client, create};
+
+async fn await_coordinator(client: &mut Client) {
+    let find = find_coordinator::Request {
+        key: "g".into(),
+        ..Default::default()
+    };
+    while client.call(0, &find).await.error_code != 0 {}
+}
+
+async fn assert_only_unread_is_deleted(admin: &Admin) {
+    let refusal = admin.delete_topic_if("read", true, false).await;
+    assert_eq!(refusal.unwrap_err().code(), Some(ErrorCode::InUse));
+    admin.delete_topic_if("unread", true, false).await.unwrap();
+}
 
 #[tokio::test]
 async fn a_member_that_no_measurement_of_lag_has_seen_keeps_its_topic() {
@@ -15,10 +29,6 @@ async fn a_member_that_no_measurement_of_lag_has_seen_keeps_its_topic() {
     create(&cluster, "read", 1, 1, &[]).await;
     create(&cluster, "unread", 1, 1, &[]).await;
     let mut client = Client::connect(&cluster, 0).await;
-    let find = find_coordinator::Request {
-        key: "g".into(),
-        ..Default::default()
-    };
     let join = consumer_group_heartbeat::Request {
         group_id: "g".into(),
         member_id: "m".into(),
@@ -28,15 +38,43 @@ async fn a_member_that_no_measurement_of_lag_has_seen_keeps_its_topic() {
         ..Default::default()
     };
     let joining = async {
-        while client.call(0, &find).await.error_code != 0 {}
+        await_coordinator(&mut client).await;
         while client.call(1, &join).await.error_code != 0 {}
     };
     timeout(LONG, joining).await.unwrap();
+    assert_only_unread_is_deleted(&Admin::new([cluster.admin(0)]).unwrap()).await;
+}
 
+#[tokio::test]
+async fn a_member_without_an_assignment_keeps_its_topic() {
+    let settings = ["group.initial.rebalance.delay.ms=3600000"];
+    let cluster = Cluster::start_with(1, &[], &settings).await;
+    create(&cluster, "read", 1, 1, &[]).await;
+    create(&cluster, "unread", 1, 1, &[]).await;
+    let mut client = Client::connect(&cluster, 0).await;
+    let mut join = join_group::Request {
+        group_id: "g".into(),
+        session_timeout_ms: 600_000,
+        rebalance_timeout_ms: 600_000,
+        protocol_type: "consumer".into(),
+        protocols: vec![join_group::JoinGroupRequestProtocol {
+            name: "range".into(),
+            // Version 0 of a subscription: one topic, and no user data.
+            metadata: b"\0\0\0\0\0\x01\0\x04read\xff\xff\xff\xff"[..].into(),
+        }],
+        ..Default::default()
+    };
     let admin = Admin::new([cluster.admin(0)]).unwrap();
-    let refusal = admin.delete_topic_if("read", true, false).await;
-    assert_eq!(refusal.unwrap_err().code(), Some(ErrorCode::InUse));
-    admin.delete_topic_if("unread", true, false).await.unwrap();
+    let joining = async {
+        await_coordinator(&mut client).await;
+        while join.member_id.is_empty() {
+            join.member_id = client.call(4, &join).await.member_id;
+        }
+        client.send(4, &join).await;
+        while !(admin.group("g").await).is_ok_and(|group| group.summary.members == 1) {}
+    };
+    timeout(LONG, joining).await.unwrap();
+    assert_only_unread_is_deleted(&admin).await;
 }
 
 #[tokio::test]

@@ -150,6 +150,13 @@ impl ModernGroup {
         self.resolutions.get(profile.pattern.as_ref()?)
     }
 
+    /// The topics that any member names, or has a resolved pattern for.
+    pub(crate) fn named_topics(&self) -> impl Iterator<Item = &Arc<str>> {
+        let patterns = self.index.patterns.keys();
+        let resolved = patterns.filter_map(|pattern| self.resolutions.get(pattern));
+        (self.index.topics.keys()).chain(resolved.flat_map(|resolution| &resolution.topics))
+    }
+
     /// A pattern that is not resolved yet may match any topic.
     pub(crate) fn subscribes_to(&self, topic: &str) -> bool {
         let may_match = |pattern| {

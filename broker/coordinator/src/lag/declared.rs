@@ -142,6 +142,7 @@ fn absent(id: GroupId, declaration: &Declaration) -> Standing {
         },
         exists: false,
         membership: Vec::new(),
+        subscriptions: BTreeSet::new(),
         offsets: Vec::new(),
         has_all_offsets: true,
         unstarted: Vec::new(),
