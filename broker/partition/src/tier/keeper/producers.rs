@@ -21,7 +21,7 @@ pub(super) async fn send(
     let loaded = load(remote, partition, &manifest, below).await;
     let older = loaded.inspect_err(|error| {
         if error.is_damage() {
-            tracing::error!(%partition, %error, "the replica needs this object to recognise retries, and as a leader refuses older producers; put the object back, restart those producers, or trim the tiered records");
+            tracing::error!(%partition, %error, "the replica needs this object to recognise retries, and as a leader refuses older producers; put the object back, trim the tiered records, or from feature level 11 on restart those producers");
         }
     })?;
     replica.0.mailbox.send(Job::Inherit {
