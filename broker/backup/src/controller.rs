@@ -15,7 +15,7 @@ use std::time::Duration;
 
 use api::admin::NAMES_MAX;
 use archive::{Catalog, Store};
-use broker_metadata::Unavailable;
+use broker_metadata::{TermEnd, Unavailable};
 use machine::metadata::archive::{LEVEL, Request};
 use machine::metadata::command::{Command, Reply};
 use model::archive::{LogKey, ObjectName};
@@ -137,14 +137,9 @@ impl Observed {
 impl Controller {
     /// Works whenever this broker is the controller.
     pub(crate) async fn run(&self) {
-        let this = Some(self.backups.metadata.this_broker());
-        let mut controllers = self.backups.metadata.controllers();
-        while controllers.wait_for(|id| *id == this).await.is_ok() {
-            let deposed = async { controllers.wait_for(|id| *id != this).await.is_ok() };
-            tokio::select! {
-                () = Box::pin(self.term()) => return,
-                _ = deposed => *self.backups.observed.0.lock() = Observation::default(),
-            }
+        let metadata = &self.backups.metadata;
+        while metadata.while_controller(Box::pin(self.term())).await == TermEnd::Deposed {
+            *self.backups.observed.0.lock() = Observation::default();
         }
     }
 

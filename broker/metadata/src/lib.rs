@@ -58,6 +58,7 @@ pub mod seal;
 mod shards;
 mod stopping;
 mod submissions;
+mod term;
 mod unclean;
 mod voters;
 
@@ -73,6 +74,7 @@ pub use producer_ids::ProducerIds;
 pub use quorum::{Member, QuorumStatus};
 pub use registration::{Registration, Superseded};
 pub use replica::{ImageRebuild, logged_image, stored_image};
+pub use term::TermEnd;
 pub use voters::directory_text;
 pub use voters::{VoterChange, VoterKey, VoterRefusal};
 

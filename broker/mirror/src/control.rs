@@ -1,8 +1,8 @@
 //! The controller's side of a link, and the actions on it.
 //!
 //! ```text
-//! supervise -> follow, for each link: survey -> topics, configs -> reconcile      leaders' progress -> lag -> status
-//!                                     groups -> offsets    acls    registry -> schemas
+//! follow, for each link: survey -> topics, configs -> reconcile      leaders' progress -> lag -> status
+//!                        groups -> offsets    acls    registry -> schemas
 //! actions: promote, fail_over and resync on the controller; check and verify on any broker
 //! ```
 //!
@@ -13,7 +13,6 @@ mod arrival;
 mod check;
 mod configs;
 mod fail_over;
-mod finding;
 mod follow;
 mod groups;
 mod lag;
@@ -32,28 +31,28 @@ mod resync;
 mod schemas;
 mod spec;
 mod status;
-mod supervise;
 mod survey;
 mod topics;
 mod verify;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Weak};
-use std::time::Duration;
 
-use api::admin::{KafkaSource, LinkReport, LinkSelection};
+use api::admin::{KafkaSource, LinkCredentials, LinkReport, LinkSelection, LinkSpec, LinkStatus};
 use broker_contract::registration::Limits;
 use broker_coordinator::{Coordinators, OffsetSource};
+use broker_link::{Action, InvalidSpec, LinkKind, Sessions};
 use broker_outbound::{LinkMetrics, Outbound};
 use broker_partition::leaders::Leaders;
 use broker_peer::Mesh;
-use machine::metadata::command::{Command, Reply};
+use bytes::Bytes;
+use futures::future::BoxFuture;
+use machine::metadata::command::Command;
+use machine::metadata::image::Image;
 use machine::metadata::link::{self, Kind, Link, Move};
 use parking_lot::Mutex;
-use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
-pub(crate) use protocol::Action;
 pub(crate) use spec::validate;
 
 use crate::Parts;
@@ -61,12 +60,7 @@ use crate::copy::Copier;
 use crate::sources::Sources;
 use protocol::Question;
 
-/// An action is offered to each new controller for this long.
-const CONTROLLER_TIMEOUT: Duration = Duration::from_secs(20);
-const RETRY_INTERVAL: Duration = Duration::from_millis(100);
-const SUBMIT_PATIENCE: Duration = Duration::from_secs(15);
-
-pub(crate) struct Control {
+struct Control {
     config: Arc<broker_config::Config>,
     metadata: broker_metadata::Handle,
     mesh: Mesh,
@@ -78,7 +72,6 @@ pub(crate) struct Control {
     metrics: LinkMetrics,
     schema_limits: Limits,
     has_authorizer: bool,
-    stop: CancellationToken,
     /// By link. It is empty unless this broker is the controller.
     watches: Mutex<BTreeMap<Arc<str>, Arc<Watch>>>,
     arrivals: arrival::Arrivals,
@@ -120,40 +113,45 @@ fn link_command(request: link::Request) -> Command {
     Command::Link(request)
 }
 
+/// Answers other brokers from now on. The future does the controller's work until `stop`.
+pub(crate) fn start(
+    parts: Parts,
+    sources: Sources,
+    copier: Copier,
+    stop: CancellationToken,
+) -> (Arc<dyn LinkKind>, BoxFuture<'static, ()>) {
+    let (metadata, mesh) = (parts.metadata.clone(), parts.mesh.clone());
+    let control = Arc::new(Control {
+        metrics: parts.outbound.metrics().clone(),
+        config: parts.config,
+        metadata: parts.metadata,
+        mesh: parts.mesh,
+        leaders: parts.leaders,
+        coordinators: parts.coordinators,
+        outbound: parts.outbound,
+        sources,
+        copier,
+        schema_limits: parts.schema_limits,
+        has_authorizer: parts.has_authorizer,
+        watches: Mutex::default(),
+        arrivals: arrival::Arrivals::default(),
+        verifications: verify::Verifications::default(),
+    });
+    let source: Weak<dyn OffsetSource> = Arc::<Control>::downgrade(&control);
+    control.coordinators.copy_offsets_from(source);
+    let metrics = control.metrics.clone();
+    let (links, following) =
+        broker_link::start(control.clone(), metadata, mesh, metrics, stop.clone());
+    let work = async move {
+        tokio::join!(
+            following,
+            stop.run_until_cancelled(Box::pin(control.end_imports()))
+        );
+    };
+    (links, Box::pin(work))
+}
+
 impl Control {
-    pub(crate) fn start(
-        parts: Parts,
-        sources: Sources,
-        copier: Copier,
-        stop: CancellationToken,
-    ) -> Arc<Self> {
-        let control = Arc::new(Self {
-            metrics: parts.outbound.metrics().clone(),
-            config: parts.config,
-            metadata: parts.metadata,
-            mesh: parts.mesh,
-            leaders: parts.leaders,
-            coordinators: parts.coordinators,
-            outbound: parts.outbound,
-            sources,
-            copier,
-            schema_limits: parts.schema_limits,
-            has_authorizer: parts.has_authorizer,
-            stop,
-            watches: Mutex::default(),
-            arrivals: arrival::Arrivals::default(),
-            verifications: verify::Verifications::default(),
-        });
-        control.serve();
-        let source: Weak<dyn OffsetSource> = Arc::<Self>::downgrade(&control);
-        control.coordinators.copy_offsets_from(source);
-        control
-    }
-
-    fn is_controller(&self) -> bool {
-        self.metadata.controller() == Some(self.metadata.this_broker())
-    }
-
     fn watch(&self, link: &str) -> Arc<Watch> {
         self.watches.lock().entry(link.into()).or_default().clone()
     }
@@ -164,28 +162,10 @@ impl Control {
         Some((Session::of(name, link)?, link.clone()))
     }
 
-    /// A former controller's command fails.
+    /// The error is a part of a finding's message.
     async fn submit(&self, command: Command) -> Result<(), String> {
-        // An idle leader takes no command until its voters have answered again, which takes long on a busy machine.
-        let (this, deadline) = (
-            self.metadata.this_broker(),
-            Instant::now() + SUBMIT_PATIENCE,
-        );
-        let reply = loop {
-            let reply = self.metadata.submit_as_leader(command.clone()).await;
-            // An election may confirm this broker.
-            let is_replaced = self.metadata.controller().is_some_and(|of| of != this);
-            if reply.is_ok() || is_replaced || Instant::now() >= deadline {
-                break reply;
-            }
-            sleep(RETRY_INTERVAL).await;
-        };
-        match reply {
-            Ok(Reply::Refused(refusal)) => Err(refusal.to_string()),
-            Ok(Reply::Registry(Err(refusal))) => Err(refusal.to_string()),
-            Ok(_) => Ok(()),
-            Err(unavailable) => Err(unavailable.to_string()),
-        }
+        let submitted = broker_link::submit(&self.metadata, command).await;
+        submitted.map_err(|error| error.to_string())
     }
 
     async fn move_mirrors(&self, moves: Vec<Move>) -> Result<(), String> {
@@ -207,75 +187,79 @@ impl Control {
             false => outcome,
         }
     }
+}
 
-    /// Every action can be repeated, so the next controller gets one that was not answered.
-    pub(crate) async fn act(
+impl broker_link::Source for Control {
+    /// `None` for a deleted link whose mirrors are not promoted.
+    type Session = Option<Session>;
+    type Question = Question;
+    /// The leaders of the mirrors compare.
+    const VERIFIES_ON_CONTROLLER: bool = false;
+
+    fn validate(spec: &LinkSpec, credentials: Option<&LinkCredentials>) -> Result<(), InvalidSpec> {
+        crate::Mirrors::validate(spec, credentials)
+    }
+
+    async fn check(
         &self,
         link: &str,
-        action: Action,
-        selection: &LinkSelection,
-    ) -> Result<LinkReport, String> {
-        let question = Question::Act {
-            link: link.to_owned(),
-            action,
-            selection: selection.clone(),
-        };
-        // The time runs from the first failure, because the first controller may have worked for long.
-        let mut deadline: Option<Instant> = None;
-        while deadline.is_none_or(|at| Instant::now() < at) && !self.stop.is_cancelled() {
-            if let Some(controller) = self.metadata.controller()
-                && let Some(report) = self.ask_while_controller(controller, &question).await
-            {
-                return Ok(report);
-            }
-            deadline.get_or_insert_with(|| Instant::now() + CONTROLLER_TIMEOUT);
-            sleep(RETRY_INTERVAL).await;
-        }
-        Err(
-            "the controller has not answered, and the action may have taken effect; repeat it"
-                .to_owned(),
-        )
+        spec: &LinkSpec,
+        credentials: &LinkCredentials,
+    ) -> LinkReport {
+        Self::check(self, link, spec, credentials).await
     }
 
-    async fn ask_while_controller(
-        &self,
-        controller: model::BrokerId,
-        question: &Question,
-    ) -> Option<LinkReport> {
-        let mut controllers = self.metadata.controllers();
-        let replaced = async {
-            drop(
-                controllers
-                    .wait_for(|of| of.is_some_and(|of| of != controller))
-                    .await,
-            )
-        };
-        tokio::select! {
-            answer = self.mesh.ask::<Question, LinkReport>(controller, question) => answer.ok(),
-            () = replaced => None,
-        }
+    fn sessions(image: &Image) -> Sessions<Self> {
+        let mirrors = image.links.mirrors.values();
+        let unpromoted = mirrors.filter(|mirror| !mirror.phase.is_promoted());
+        let names: BTreeSet<&Arc<str>> = unpromoted.map(|mirror| &mirror.link).collect();
+        let defined = (image.links.by_name.iter())
+            .filter_map(|(name, link)| Some((name.clone(), Some(Session::of(name, link)?))));
+        let deleted = names.into_iter().map(|name| (name.clone(), None));
+        deleted.chain(defined).collect()
     }
 
-    /// Fails if this broker has stopped being the controller.
-    async fn act_here(
-        self: Arc<Self>,
-        link: String,
-        action: Action,
-        selection: LinkSelection,
-    ) -> Result<LinkReport, ()> {
-        let watch = self.watch(&link);
+    async fn follow(self: Arc<Self>, link: Arc<str>, session: Option<Session>) {
+        Self::follow(self, link, session).await;
+    }
+
+    fn retain(&self, sessions: &Sessions<Self>) {
+        self.watches
+            .lock()
+            .retain(|name, _| sessions.contains_key(name));
+    }
+
+    fn status(&self, link: &str) -> Option<LinkStatus> {
+        Some(self.status_here(link))
+    }
+
+    async fn verify(&self, link: &str, selection: &LinkSelection) -> LinkReport {
+        Self::verify(self, link, selection).await
+    }
+
+    async fn promote(&self, link: &str, selection: &LinkSelection) -> LinkReport {
+        let watch = self.watch(link);
         let _acting = watch.action.lock().await;
-        self.metadata.catch_up().await.map_err(drop)?;
-        let report = match action {
-            Action::Promote => Box::pin(self.promote(&link, &watch, &selection)).await,
-            Action::FailOver => Box::pin(self.fail_over(&link, &selection)).await,
-            Action::Resync => Box::pin(self.resync(&link, &selection)).await,
-        };
+        Box::pin(Self::promote(self, link, &watch, selection)).await
+    }
+
+    async fn fail_over(&self, link: &str, selection: &LinkSelection) -> LinkReport {
+        let watch = self.watch(link);
+        let _acting = watch.action.lock().await;
+        Box::pin(Self::fail_over(self, link, selection)).await
+    }
+
+    async fn resync(&self, link: &str, selection: &LinkSelection) -> LinkReport {
+        let watch = self.watch(link);
+        let _acting = watch.action.lock().await;
+        Box::pin(Self::resync(self, link, selection)).await
+    }
+
+    fn log(link: &str, action: Action, report: &LinkReport) {
         tracing::info!(link, ?action, is_ok = report.is_ok, "{}", report.message);
-        if !report.is_ok {
-            return self.is_controller().then_some(report).ok_or(());
-        }
-        self.metadata.await_others().await;
-        Ok(report)
+    }
+
+    async fn answer(self: Arc<Self>, question: Question) -> Option<Bytes> {
+        Self::answer(self, question).await
     }
 }

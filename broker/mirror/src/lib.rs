@@ -1,7 +1,7 @@
 //! Links from Kafka: mirrors with the source's batches at the source's offsets.
 //!
 //! ```text
-//! admin API -> Mirrors -> control (on the controller): topics, offsets, ACLs, schemas, lag, promotion
+//! admin API -> link -> control (on the controller): topics, offsets, ACLs, schemas, lag, promotion
 //! each mirror's leader: copy (source -> log), forward (producer -> source)
 //! all of them -> sources -> client -> the source's brokers
 //! ```
@@ -19,17 +19,16 @@ pub mod sources;
 
 use std::sync::Arc;
 
-use api::admin::{LinkCredentials, LinkReport, LinkSelection, LinkSpec, LinkStatus};
+use api::admin::{LinkCredentials, LinkSpec};
 use broker_contract::registration::Limits;
 use broker_coordinator::Coordinators;
+use broker_link::{InvalidSpec, LinkKind};
 use broker_outbound::Outbound;
 use broker_partition::leaders::Leaders;
 use broker_partition::{MirrorWrites, Roster};
 use broker_peer::Mesh;
 use futures::future::BoxFuture;
 use tokio_util::sync::CancellationToken;
-
-use control::{Action, Control};
 
 /// The parts of a broker that its links from Kafka use.
 pub struct Parts {
@@ -44,10 +43,10 @@ pub struct Parts {
     pub has_authorizer: bool,
 }
 
-/// The links from Kafka, from any broker. Cheap to clone. An action fails only while the controller is unavailable.
+/// The links from Kafka, from any broker. Cheap to clone.
 #[derive(Clone)]
 pub struct Mirrors {
-    control: Arc<Control>,
+    links: Arc<dyn LinkKind>,
     forwarder: forward::Forwarder,
 }
 
@@ -64,12 +63,11 @@ impl Mirrors {
             forwarder: forwarder.clone(),
         };
         let (copier, copying) = copy::Copier::start(copy, stop.clone());
-        let control = Control::start(parts, sources, copier, stop.clone());
-        let supervising = stop.run_until_cancelled_owned(control.clone().supervise());
+        let (links, supervising) = control::start(parts, sources, copier, stop);
         let work = async move {
             tokio::join!(copying, supervising);
         };
-        (Self { control, forwarder }, Box::pin(work))
+        (Self { links, forwarder }, Box::pin(work))
     }
 
     /// Answers the producers of mirrors, for the Kafka front.
@@ -77,43 +75,16 @@ impl Mirrors {
         Arc::new(self.forwarder.clone())
     }
 
-    /// Checks a spec without IO. The error names the field and the fix.
-    pub fn validate(spec: &LinkSpec, credentials: Option<&LinkCredentials>) -> Result<(), String> {
-        control::validate(spec, credentials)
+    /// Checks a spec without IO.
+    pub fn validate(
+        spec: &LinkSpec,
+        credentials: Option<&LinkCredentials>,
+    ) -> Result<(), InvalidSpec> {
+        control::validate(spec, credentials).map_err(InvalidSpec)
     }
 
-    /// Lists the source's version, missing rights, conflicts and all that would be left out. It changes nothing.
-    pub fn check<'a>(
-        &'a self,
-        name: &'a str,
-        spec: &'a LinkSpec,
-        credentials: &'a LinkCredentials,
-    ) -> BoxFuture<'a, LinkReport> {
-        Box::pin(self.control.check(name, spec, credentials))
-    }
-
-    /// Without the controller, it has only the facts of this broker's image.
-    pub fn status<'a>(&'a self, name: &'a str) -> BoxFuture<'a, LinkStatus> {
-        Box::pin(self.control.status(name))
-    }
-
-    /// Compares the batches of both sides.
-    pub fn verify<'a>(&'a self, name: &'a str, selection: &'a LinkSelection) -> Acting<'a> {
-        Box::pin(async move { Ok(self.control.verify(name, selection).await) })
-    }
-
-    pub fn promote<'a>(&'a self, name: &'a str, selection: &'a LinkSelection) -> Acting<'a> {
-        Box::pin(self.control.act(name, Action::Promote, selection))
-    }
-
-    /// It also serves the mirrors of a deleted link.
-    pub fn fail_over<'a>(&'a self, name: &'a str, selection: &'a LinkSelection) -> Acting<'a> {
-        Box::pin(self.control.act(name, Action::FailOver, selection))
-    }
-
-    pub fn resync<'a>(&'a self, name: &'a str, selection: &'a LinkSelection) -> Acting<'a> {
-        Box::pin(self.control.act(name, Action::Resync, selection))
+    /// For the admin API. A fail-over also serves the mirrors of a deleted link.
+    pub fn into_links(self) -> Arc<dyn LinkKind> {
+        self.links
     }
 }
-
-pub type Acting<'a> = BoxFuture<'a, Result<LinkReport, String>>;

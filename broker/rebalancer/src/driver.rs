@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use broker_config::Config;
 use broker_config::effective::broker_value;
-use broker_metadata::{VoterChange, VoterKey};
+use broker_metadata::{TermEnd, VoterChange, VoterKey};
 use machine::metadata::command::{Command, Reply};
 use machine::metadata::image::Image;
 use machine::metadata::rebalance::{LEVEL, Request, Run, State};
@@ -27,16 +27,8 @@ const OVERDUE: Duration = Duration::from_secs(300);
 const SIZES_AGE_MAX: Duration = Duration::from_secs(5);
 
 pub(super) async fn run(rebalancer: Rebalancer, config: Arc<Config>) {
-    let this = Some(rebalancer.metadata.this_broker());
-    let mut controllers = rebalancer.metadata.controllers();
-    while controllers.wait_for(|id| *id == this).await.is_ok() {
-        let mut driver = Driver::new(&rebalancer, &config);
-        let deposed = async { controllers.wait_for(|id| *id != this).await.is_ok() };
-        tokio::select! {
-            () = driver.work() => return,
-            _ = deposed => {}
-        }
-    }
+    let term = || async { Driver::new(&rebalancer, &config).work().await };
+    while rebalancer.metadata.while_controller(Box::pin(term())).await == TermEnd::Deposed {}
 }
 
 /// The state of one controller during its term.

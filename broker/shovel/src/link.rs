@@ -29,32 +29,30 @@ mod worker;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
 
 use api::admin::{
     LinkCredentials, LinkFinding, LinkReport, LinkSelection, LinkSpec, LinkStatus, RabbitSource,
     matches_any,
 };
+use broker_link::{Action, InvalidSpec, LinkKind, Reason, Sessions};
 use broker_outbound::{Error as OutboundError, link_spec};
-use broker_peer::Mesh;
+use broker_peer::{Encode, Json, Mesh};
 use broker_queue::Queues;
+use bytes::Bytes;
 use futures::future::BoxFuture;
-use machine::metadata::command::{Command, Reply};
-use machine::metadata::link::{Link, Phase, Request};
+use machine::metadata::command::Command;
+use machine::metadata::image::Image;
+use machine::metadata::link::{Kind, Link, Phase, Request};
 use parking_lot::Mutex;
 use serde_json::Value;
-use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use crate::client::Network;
 use crate::{Demand, Shovels};
 use finding::blocker;
-use protocol::Action;
+use protocol::Question;
 use source::Source;
-
-const SUBMIT_PATIENCE: Duration = Duration::from_secs(5);
-const SUBMIT_RETRY_INTERVAL: Duration = Duration::from_millis(100);
 
 /// This cluster's definitions in RabbitMQ's format. The management front has them, and this crate may not import it.
 pub trait Definitions: Send + Sync {
@@ -76,11 +74,9 @@ struct Parts {
     definitions: Arc<dyn Definitions>,
 }
 
-/// The links from RabbitMQ, from any broker. Cheap to clone. An action fails only while the controller is unavailable.
+/// The links from RabbitMQ, from any broker. Cheap to clone.
 #[derive(Clone)]
-pub struct RabbitLinks(Arc<Links>);
-
-type Acting<'a> = BoxFuture<'a, Result<LinkReport, String>>;
+pub struct RabbitLinks(Arc<dyn LinkKind>);
 
 struct Links {
     parts: Parts,
@@ -88,7 +84,6 @@ struct Links {
     stop: CancellationToken,
     /// By the link's id. It is empty unless this broker is the controller.
     watches: Mutex<BTreeMap<u64, Arc<follow::Watch>>>,
-    actions: protocol::Running,
     /// By the link's id.
     workers: Mutex<BTreeMap<u64, Arc<worker::Worker>>>,
     working: TaskTracker,
@@ -116,68 +111,130 @@ impl RabbitLinks {
             network: shovels.network().clone(),
             definitions,
         };
-        let links = Arc::new(Links {
+        let (metadata, mesh) = (parts.metadata.clone(), parts.mesh.clone());
+        let metrics = parts.network.outbound.metrics().clone();
+        let own = Arc::new(Links {
             demand: shovels.demand().clone(),
             parts,
-            stop,
+            stop: stop.clone(),
             watches: Mutex::default(),
-            actions: protocol::Running::default(),
             workers: Mutex::default(),
             working: TaskTracker::new(),
         });
-        links.serve();
-        let own = Arc::clone(&links);
+        let (links, following) =
+            broker_link::start(Arc::clone(&own), metadata, mesh, metrics, stop);
         let work = async move {
-            own.stop.run_until_cancelled(own.supervise()).await;
+            following.await;
             own.working.close();
             own.working.wait().await;
         };
         (Self(links), Box::pin(work))
     }
 
-    /// Checks a spec without IO. The error names the field and the fix.
-    pub fn validate(spec: &LinkSpec, credentials: Option<&LinkCredentials>) -> Result<(), String> {
-        source::validate(spec.rabbitmq.as_ref().ok_or("give rabbitmq")?, credentials)
+    /// Checks a spec without IO.
+    pub fn validate(
+        spec: &LinkSpec,
+        credentials: Option<&LinkCredentials>,
+    ) -> Result<(), InvalidSpec> {
+        let spec = spec
+            .rabbitmq
+            .as_ref()
+            .ok_or_else(|| "give rabbitmq".to_owned());
+        spec.and_then(|spec| source::validate(spec, credentials))
+            .map_err(InvalidSpec)
     }
 
-    /// Lists the source's version, missing rights, conflicts and all that would be left out. It changes nothing.
-    pub fn check<'a>(
-        &'a self,
-        name: &'a str,
-        spec: &'a LinkSpec,
-        credentials: &'a LinkCredentials,
-    ) -> BoxFuture<'a, LinkReport> {
-        Box::pin(self.0.check(name, spec, credentials))
+    /// For the admin API.
+    pub fn into_links(self) -> Arc<dyn LinkKind> {
+        self.0
+    }
+}
+
+impl broker_link::Source for Links {
+    /// The link's id.
+    type Session = u64;
+    type Question = Question;
+    /// It needs the controller's observations.
+    const VERIFIES_ON_CONTROLLER: bool = true;
+
+    fn validate(spec: &LinkSpec, credentials: Option<&LinkCredentials>) -> Result<(), InvalidSpec> {
+        RabbitLinks::validate(spec, credentials)
     }
 
-    /// Without the controller, it has only the facts of this broker's image.
-    pub fn status<'a>(&'a self, name: &'a str) -> BoxFuture<'a, LinkStatus> {
-        Box::pin(self.0.status(name))
+    async fn check(
+        &self,
+        link: &str,
+        spec: &LinkSpec,
+        credentials: &LinkCredentials,
+    ) -> LinkReport {
+        Self::check(self, link, spec, credentials).await
     }
 
-    pub fn verify<'a>(&'a self, name: &'a str, selection: &'a LinkSelection) -> Acting<'a> {
-        Box::pin(self.0.act(name, Action::Verify, selection))
+    fn sessions(image: &Image) -> Sessions<Self> {
+        let links = image.links.by_name.iter();
+        let rabbits = links.filter(|(_, link)| link.definition.kind == Kind::Rabbit);
+        rabbits
+            .map(|(name, link)| (name.clone(), link.id))
+            .collect()
     }
 
-    pub fn promote<'a>(&'a self, name: &'a str, selection: &'a LinkSelection) -> Acting<'a> {
-        Box::pin(self.0.act(name, Action::Promote, selection))
+    async fn follow(self: Arc<Self>, _: Arc<str>, id: u64) {
+        Self::follow(self, id).await;
     }
 
-    pub fn fail_over<'a>(&'a self, name: &'a str, selection: &'a LinkSelection) -> Acting<'a> {
-        Box::pin(self.0.act(name, Action::FailOver, selection))
+    fn retain(&self, sessions: &Sessions<Self>) {
+        self.watches
+            .lock()
+            .retain(|id, _| sessions.values().any(|wanted| wanted == id));
     }
 
-    pub fn resync<'a>(&'a self, name: &'a str, selection: &'a LinkSelection) -> Acting<'a> {
-        Box::pin(self.0.act(name, Action::Resync, selection))
+    fn status(&self, link: &str) -> Option<LinkStatus> {
+        Some(self.status_here(&self.by_name(link)?))
+    }
+
+    async fn verify(&self, link: &str, selection: &LinkSelection) -> LinkReport {
+        self.act(link, |linked, watch| async move {
+            Self::verify(self, &linked, &watch, selection).await
+        })
+        .await
+    }
+
+    async fn promote(&self, link: &str, selection: &LinkSelection) -> LinkReport {
+        self.act(link, |linked, watch| async move {
+            Self::promote(self, linked.link.id, &watch, selection).await
+        })
+        .await
+    }
+
+    async fn fail_over(&self, link: &str, selection: &LinkSelection) -> LinkReport {
+        self.act(link, |linked, watch| async move {
+            Self::fail_over(self, &linked, &watch, selection).await
+        })
+        .await
+    }
+
+    async fn resync(&self, link: &str, _: &LinkSelection) -> LinkReport {
+        self.act(link, |linked, watch| async move {
+            Self::resync(self, &linked, &watch).await
+        })
+        .await
+    }
+
+    fn log(link: &str, action: Action, report: &LinkReport) {
+        actions::log(link, action, report);
+    }
+
+    async fn answer(self: Arc<Self>, question: Question) -> Option<Bytes> {
+        let Question::Work {
+            link,
+            orders,
+            restarts_stuck,
+        } = question;
+        Some(Json::encode(&self.work(link, orders, restarts_stuck)))
     }
 }
 
 impl Links {
-    fn is_controller(&self) -> bool {
-        let metadata = &self.parts.metadata;
-        metadata.controller() == Some(metadata.this_broker())
-    }
-
     fn by_name(&self, name: &str) -> Option<Linked> {
         let image = self.parts.metadata.image();
         let (name, link) = image.links.by_name.get_key_value(name)?;
@@ -190,24 +247,9 @@ impl Links {
         Linked::of(name, link)
     }
 
-    /// A former controller's request fails.
     async fn submit(&self, request: Request) -> Result<(), LinkFinding> {
-        // An idle leader takes no command until its voters have answered again, which takes long on a busy machine.
-        let (metadata, deadline) = (&self.parts.metadata, Instant::now() + SUBMIT_PATIENCE);
-        let command = Command::Link(request);
-        let reply = loop {
-            let reply = metadata.submit_as_leader(command.clone()).await;
-            if reply.is_ok() || !self.is_controller() || Instant::now() >= deadline {
-                break reply;
-            }
-            sleep(SUBMIT_RETRY_INTERVAL).await;
-        };
-        let why = match reply {
-            Ok(Reply::Refused(refusal)) => refusal.to_string(),
-            Ok(_) => return Ok(()),
-            Err(unavailable) => unavailable.to_string(),
-        };
-        Err(blocker("NotRecorded", "metadata", why))
+        let submitted = broker_link::submit(&self.parts.metadata, Command::Link(request)).await;
+        submitted.map_err(|error| blocker(Reason::NotRecorded, "metadata", error.to_string()))
     }
 
     async fn open_source(&self, of: &Linked) -> Result<Arc<Source>, LinkFinding> {
@@ -217,7 +259,7 @@ impl Links {
             .outbound
             .link_credentials(&of.name, &of.link);
         let credentials = credentials.await.map_err(|error| match error {
-            OutboundError::NoKey => blocker(finding::NEEDS_CREDENTIALS, "link", error.to_string()),
+            OutboundError::NoKey => blocker(Reason::NeedsCredentials, "link", error.to_string()),
             _ => finding::unavailable(error),
         })?;
         Source::new(&self.parts, &of.name, &of.spec, &credentials).map(Arc::new)

@@ -3,10 +3,8 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use api::admin::{
-    ErrorBody, ErrorCode, LinkCredentials, LinkReport, LinkSelection, LinkSpec, LinkStatus,
-};
-use broker_admin::{self as admin, LinkAction, LinkKind};
+use api::admin::{ErrorBody, ErrorCode, LinkSpec};
+use broker_admin as admin;
 use broker_metadata as metadata;
 use broker_mirror::Mirrors;
 use broker_outbound::Outbound;
@@ -78,8 +76,8 @@ pub(super) fn for_admin(
 ) -> admin::LinkParts {
     admin::LinkParts {
         outbound,
-        kafka: Arc::new(Served(mirrors)),
-        rabbit: Arc::new(Served(rabbit_links)),
+        kafka: mirrors.into_links(),
+        rabbit: rabbit_links.into_links(),
     }
 }
 
@@ -92,56 +90,9 @@ pub fn check_link(name: &str, spec: &LinkSpec) -> Result<(), ErrorBody> {
         Kind::Kafka => Mirrors::validate(spec, None),
         Kind::Rabbit => RabbitLinks::validate(spec, None),
     };
-    checked.map_err(|message| ErrorBody {
+    checked.map_err(|invalid| ErrorBody {
         code: ErrorCode::Invalid,
-        message,
+        message: invalid.0,
         field: Some("spec".to_owned()),
     })
 }
-
-struct Served<T>(T);
-
-/// Both kinds have the same methods, and neither crate knows the admin API.
-macro_rules! serve {
-    ($kind:ty) => {
-        impl LinkKind for Served<$kind> {
-            fn validate(
-                &self,
-                spec: &LinkSpec,
-                credentials: Option<&LinkCredentials>,
-            ) -> Result<(), String> {
-                <$kind>::validate(spec, credentials)
-            }
-
-            fn check<'a>(
-                &'a self,
-                name: &'a str,
-                spec: &'a LinkSpec,
-                credentials: &'a LinkCredentials,
-            ) -> BoxFuture<'a, LinkReport> {
-                Box::pin(self.0.check(name, spec, credentials))
-            }
-
-            fn status<'a>(&'a self, name: &'a str) -> BoxFuture<'a, LinkStatus> {
-                Box::pin(self.0.status(name))
-            }
-
-            fn act<'a>(
-                &'a self,
-                action: LinkAction,
-                name: &'a str,
-                selection: &'a LinkSelection,
-            ) -> BoxFuture<'a, Result<LinkReport, String>> {
-                match action {
-                    LinkAction::Verify => Box::pin(self.0.verify(name, selection)),
-                    LinkAction::Promote => Box::pin(self.0.promote(name, selection)),
-                    LinkAction::FailOver => Box::pin(self.0.fail_over(name, selection)),
-                    LinkAction::Resync => Box::pin(self.0.resync(name, selection)),
-                }
-            }
-        }
-    };
-}
-
-serve!(Mirrors);
-serve!(RabbitLinks);

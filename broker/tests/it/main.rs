@@ -9,6 +9,7 @@ mod failed_leader;
 mod growth;
 mod joining;
 mod kafka;
+mod links;
 mod management;
 mod metadata;
 mod outage;

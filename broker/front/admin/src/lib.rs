@@ -81,7 +81,7 @@ use tokio_util::sync::CancellationToken;
 pub use dry_run::DryRun;
 use error::Failure;
 pub use kafka::KafkaParts;
-pub use link::{LinkAction, LinkKind, LinkParts, check_link_spec};
+pub use link::{LinkParts, check_link_spec};
 pub use opening::Opening;
 
 /// Bytes of a request body.

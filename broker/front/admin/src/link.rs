@@ -5,16 +5,14 @@ mod definition;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use api::admin::{
-    ErrorCode, Link, LinkCredentials, LinkReport, LinkRequest, LinkSelection, LinkSpec, LinkStatus,
-    Outcome, Put,
-};
+use api::admin::{ErrorCode, Link, LinkReport, LinkRequest, LinkSelection, Outcome, Put};
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::routing::{get, post};
 use axum::{Extension, Json, Router};
+use broker_link::{Action, ControllerUnavailable, LinkKind};
 use broker_outbound::{Outbound, link_spec};
-use futures::future::{BoxFuture, join_all};
+use futures::future::join_all;
 use machine::metadata::command::Command;
 use machine::metadata::image::Image;
 use machine::metadata::link::{Kind, Request};
@@ -31,41 +29,6 @@ pub struct LinkParts {
     pub outbound: Outbound,
     pub kafka: Arc<dyn LinkKind>,
     pub rabbit: Arc<dyn LinkKind>,
-}
-
-/// The links from Kafka, or those from RabbitMQ. The latter use the AMQP front, which this crate may not import.
-pub trait LinkKind: Send + Sync {
-    /// Checks a spec without IO. `None` stands for credentials that are not known here.
-    fn validate(
-        &self,
-        spec: &LinkSpec,
-        credentials: Option<&LinkCredentials>,
-    ) -> Result<(), String>;
-
-    fn check<'a>(
-        &'a self,
-        name: &'a str,
-        spec: &'a LinkSpec,
-        credentials: &'a LinkCredentials,
-    ) -> BoxFuture<'a, LinkReport>;
-
-    fn status<'a>(&'a self, name: &'a str) -> BoxFuture<'a, LinkStatus>;
-
-    /// Fails if the controller is unavailable.
-    fn act<'a>(
-        &'a self,
-        action: LinkAction,
-        name: &'a str,
-        selection: &'a LinkSelection,
-    ) -> BoxFuture<'a, Result<LinkReport, String>>;
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum LinkAction {
-    Verify,
-    Promote,
-    FailOver,
-    Resync,
 }
 
 impl LinkParts {
@@ -169,7 +132,7 @@ async fn verify(
     Path(name): Path<String>,
     Body(selection): Body<LinkSelection>,
 ) -> Result<Json<LinkReport>, Failure> {
-    act(api, LinkAction::Verify, name, selection).await
+    act(api, Action::Verify, name, selection).await
 }
 
 async fn promote(
@@ -177,7 +140,7 @@ async fn promote(
     Path(name): Path<String>,
     Body(selection): Body<LinkSelection>,
 ) -> Result<Json<LinkReport>, Failure> {
-    act(api, LinkAction::Promote, name, selection).await
+    act(api, Action::Promote, name, selection).await
 }
 
 async fn fail_over(
@@ -185,7 +148,7 @@ async fn fail_over(
     Path(name): Path<String>,
     Body(selection): Body<LinkSelection>,
 ) -> Result<Json<LinkReport>, Failure> {
-    act(api, LinkAction::FailOver, name, selection).await
+    act(api, Action::FailOver, name, selection).await
 }
 
 async fn resync(
@@ -193,7 +156,7 @@ async fn resync(
     Path(name): Path<String>,
     Body(selection): Body<LinkSelection>,
 ) -> Result<Json<LinkReport>, Failure> {
-    act(api, LinkAction::Resync, name, selection).await
+    act(api, Action::Resync, name, selection).await
 }
 
 async fn set_paused(
@@ -215,17 +178,16 @@ async fn set_paused(
 
 async fn act(
     api: Api,
-    action: LinkAction,
+    action: Action,
     name: String,
     selection: LinkSelection,
 ) -> Result<Json<LinkReport>, Failure> {
     let kind = match action {
-        LinkAction::FailOver => kind_also_of_deleted(&api.image(), &name)?,
+        Action::FailOver => kind_also_of_deleted(&api.image(), &name)?,
         _ => kind_of(&api.image(), &name)?,
     };
     let report = api.parts.links.of(kind).act(action, &name, &selection);
-    let unavailable = |message| Failure::new(ErrorCode::Unavailable, message);
-    report.await.map(Json).map_err(unavailable)
+    Ok(Json(report.await?))
 }
 
 /// A deleted link is shown without a source for as long as it has mirrors that take no writes.
@@ -261,6 +223,12 @@ fn missing(image: &Image, name: &str) -> Failure {
         "the link '{name}' is deleted, and only its mirrors remain; create it again, fail it over, or delete its topics"
     );
     Failure::new(ErrorCode::NotFound, message)
+}
+
+impl From<ControllerUnavailable> for Failure {
+    fn from(error: ControllerUnavailable) -> Self {
+        Self::new(ErrorCode::Unavailable, error.to_string())
+    }
 }
 
 impl From<broker_outbound::Error> for Failure {

@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 
 use api::admin::{ACL_CHANGES_MAX, LinkFinding, NameFilter};
+use broker_link::Reason;
+use broker_link::finding::{blocker, listed, printable, warning};
 use kafka_wire::ApiKey;
 use kafka_wire::messages::describe_acls::{self, AclDescription, DescribeAclsResource};
 use machine::access::acl::{Acl, Operation, ResourceType, WILDCARD};
@@ -11,7 +13,6 @@ use machine::metadata::image::Image;
 use machine::metadata::link::Request;
 use machine::metadata::security;
 
-use super::finding::{blocker, listed, printable, warning};
 use super::{Control, Session, link_command, survey};
 use crate::client::Source;
 
@@ -39,8 +40,8 @@ pub(super) async fn wanted(
     let answer =
         answer.and_then(|of| survey::accepted(ApiKey::DescribeAcls, of.error_code).map(|()| of));
     let response = answer.map_err(|error| match survey::is_denied(&error) {
-        true => blocker("MissingRight", "", format!("ACLs are not copied: {error}. Allow the link's user Describe on the cluster.")),
-        false => blocker("AclsNotCopied", "", format!("ACLs are not copied: {error}. If the source has no ACLs, turn them off in the link.")),
+        true => blocker(Reason::MissingRight, "", format!("ACLs are not copied: {error}. Allow the link's user Describe on the cluster.")),
+        false => blocker(Reason::AclsNotCopied, "", format!("ACLs are not copied: {error}. If the source has no ACLs, turn them off in the link.")),
     })?;
     let covers = |name: &str| is_linked(image, link, topics, name);
     Ok(choose(&response.resources, &covers))
@@ -117,14 +118,14 @@ fn choose(
         ),
     ];
     let findings = (left_out.into_iter().filter(|(acls, _)| !acls.is_empty()))
-        .map(|(acls, why)| warning("AclLeftOut", "", format!("{why}: {}.", listed(acls))));
+        .map(|(acls, why)| warning(Reason::AclLeftOut, "", format!("{why}: {}.", listed(acls))));
     (wanted, findings.collect())
 }
 
 impl Control {
     pub(super) fn unenforced_acls(&self) -> Option<LinkFinding> {
         let message = "This cluster has no authorizer, so the copied ACLs have no effect. Set spec.security of the cluster.";
-        (!self.has_authorizer).then(|| warning("NoAuthorizer", "", message))
+        (!self.has_authorizer).then(|| warning(Reason::NoAuthorizer, "", message))
     }
 
     /// A finding is blocking if the copy is not complete.
@@ -138,7 +139,7 @@ impl Control {
         findings.extend(self.unenforced_acls());
         if let Err(why) = self.follow_acls(session, &wanted).await {
             findings.push(blocker(
-                "AclsNotCopied",
+                Reason::AclsNotCopied,
                 "",
                 format!("ACLs are not copied: {why}."),
             ));

@@ -9,6 +9,8 @@ use std::time::Duration;
 use api::admin::LinkFinding;
 use broker_coordinator::{Arrival, OffsetSource, Unavailable};
 use broker_coordinator_machine::GroupId;
+use broker_link::Reason;
+use broker_link::finding::warning;
 use futures::future::BoxFuture;
 use futures::stream::{self, StreamExt as _};
 use kafka_wire::ErrorCode;
@@ -18,7 +20,6 @@ use model::TopicPartition;
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
-use super::finding::warning;
 use super::member::{Member, members};
 use super::offsets::{Ends, GroupCopy, Position, capped, positions};
 use super::{Control, Session, groups, survey};
@@ -52,7 +53,7 @@ impl Arrivals {
         of_link.map(|(_, finding)| finding.clone()).collect()
     }
 
-    fn note(&self, link: u64, group: &GroupId, reason: &str, message: &str) {
+    fn note(&self, link: u64, group: &GroupId, reason: Reason, message: &str) {
         let finding = warning(reason, group, message);
         let mut notes = self.notes.lock();
         if notes
@@ -132,7 +133,7 @@ impl Control {
                         "The members of the group '{group}' wait here, because {why}. To start them at the last copied offsets, pause the link."
                     );
                     self.arrivals
-                        .note(session.id, group, "GroupWaits", &message);
+                        .note(session.id, group, Reason::GroupWaits, &message);
                 }
                 Err(Unavailable::Loading)
             };
@@ -155,7 +156,7 @@ impl Control {
                             "The group '{group}' got its first member here before the mirrors had reached its offsets, because they copy nothing. It repeats the records from their ends on. On an offline partition it starts at the last copied offset, or else by auto.offset.reset."
                         );
                         self.arrivals
-                            .note(session.id, group, "StaleOffsets", &message);
+                            .note(session.id, group, Reason::StaleOffsets, &message);
                     } else if has_arrived {
                         self.arrivals.clear(session.id, group);
                     }
@@ -166,7 +167,7 @@ impl Control {
                         "The group '{group}' got its first member here without a last copy of its offsets: {error}. It repeats the records since the last copy. Without a copied offset it starts by auto.offset.reset, which can skip records."
                     );
                     self.arrivals
-                        .note(session.id, group, "StaleOffsets", &message);
+                        .note(session.id, group, Reason::StaleOffsets, &message);
                 }
                 Err(_) => {}
             }

@@ -3,13 +3,14 @@
 use std::collections::BTreeMap;
 
 use api::admin::{KafkaSource, LinkCredentials, LinkFinding, LinkReport, LinkSpec, MirrorWrites};
+use broker_link::Reason;
+use broker_link::finding::{blocker, counted, listed, printable, report, warning};
 use kafka_wire::messages::{api_versions, metadata};
 use kafka_wire::{ApiKey, Str};
 use machine::access::acl::Operation;
 use machine::metadata::image::Image;
 
 use super::configs::{self, Choice};
-use super::finding::{blocker, counted, listed, printable, report, warning};
 use super::member::members;
 use super::observed::ends_failed;
 use super::reconcile::configs_failed;
@@ -43,7 +44,7 @@ fn product(versions: &api_versions::Response, catalog: &Catalog) -> (String, Opt
         return (
             "Kafka before 2.1".to_owned(),
             Some(blocker(
-                "TooOld",
+                Reason::TooOld,
                 "",
                 "A link needs Kafka 2.1 or later. Upgrade the source.",
             )),
@@ -92,7 +93,7 @@ fn topics_of(
     let stops = plan
         .stop
         .iter()
-        .map(|(of, stop)| blocker(&format!("{:?}", stop.cause), &of.name, &stop.message));
+        .map(|(of, stop)| blocker(stop.cause.into(), &of.name, &stop.message));
     findings.extend(stops);
     findings.extend(patterns::without_topic(&spec.topics, catalog));
     let copying = mirrors
@@ -108,7 +109,7 @@ fn topics_of(
         .any(|name| catalog.topics.get(name).is_some_and(|of| of.id.is_none()))
     {
         let message = "The source has no topic ids, as before Kafka 2.8. A topic that is created again is noticed only by its last batch.";
-        findings.push(warning("NoTopicIds", "", message));
+        findings.push(warning(Reason::NoTopicIds, "", message));
     }
     (names, findings)
 }
@@ -128,7 +129,7 @@ async fn missing_rights(source: &Source, spec: &KafkaSource, names: &[String]) -
         Ok(response) => response.topics,
         Err(error) => {
             return vec![warning(
-                "RightsUnknown",
+                Reason::RightsUnknown,
                 "",
                 format!("The rights on the topics are not checked: {error}."),
             )];
@@ -143,7 +144,7 @@ async fn missing_rights(source: &Source, spec: &KafkaSource, names: &[String]) -
         let denied: Vec<&Str> = denied.filter_map(|of| of.name.as_ref()).collect();
         (!denied.is_empty()).then(|| {
             blocker(
-                "MissingRight",
+                Reason::MissingRight,
                 "",
                 format!(
                     "Allow the link's user {operation:?} on {} at the source.",
@@ -208,7 +209,7 @@ fn left_out(spec: &KafkaSource) -> Vec<LinkFinding> {
     ];
     let parts = parts.into_iter().filter(|(applies, ..)| *applies);
     parts
-        .map(|(_, subject, message)| warning("LeftOut", subject, message))
+        .map(|(_, subject, message)| warning(Reason::LeftOut, subject, message))
         .collect()
 }
 
@@ -225,7 +226,7 @@ impl Control {
         };
         checked.unwrap_or_else(|why| {
             let finding = blocker(
-                "SourceUnavailable",
+                Reason::SourceUnavailable,
                 "",
                 format!("The source cannot be checked: {why}."),
             );
@@ -297,7 +298,7 @@ impl Control {
         let in_use = fetched.iter().filter(|(id, _)| has_members(id));
         findings.extend(in_use.map(|(id, _)| {
             warning(
-                "GroupInUse",
+                Reason::GroupInUse,
                 id,
                 format!("The group '{id}' has members here, so its offsets are not copied."),
             )

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use api::admin::LinkFinding;
 use api::config::{Scope, catalogue};
-
-use super::finding::{listed, warning};
+use broker_link::Reason;
+use broker_link::finding::{listed, warning};
 
 /// They decide which records survive, so the mirror gets even Kafka's default. This cluster's default may be shorter.
 const ALWAYS: [&str; 3] = ["cleanup.policy", "retention.bytes", "retention.ms"];
@@ -134,7 +134,7 @@ pub(super) fn left_out(choices: &BTreeMap<String, Choice>) -> Vec<LinkFinding> {
             "The config {key} is not copied: {reason}. It is set on {}.",
             listed(topics)
         );
-        warning("ConfigLeftOut", key, message)
+        warning(Reason::ConfigLeftOut, key, message)
     };
     topics.into_iter().map(finding).collect()
 }

@@ -3,10 +3,11 @@
 use std::time::Duration;
 
 use api::admin::{LinkFinding, LinkReport, LinkSelection, LinkStatus};
+use broker_link::Reason;
+use broker_link::finding::{blocker, counted, listed, report, warning};
 use machine::metadata::link::{Move, Phase};
 use tokio::time::{Instant, sleep};
 
-use super::finding::{blocker, counted, listed, report, warning};
 use super::member::{self, Member, names};
 use super::protocol::Progress;
 use super::{Control, readiness};
@@ -33,10 +34,10 @@ fn last_lag(status: &LinkStatus, members: &[Member]) -> Vec<LinkFinding> {
             ),
             None => format!("No complete copy of '{}' is known. At least {} records of the source are missing.", of.name, of.remaining),
         };
-        warning("LastLag", &of.name, message)
+        warning(Reason::LastLag, &of.name, message)
     });
     let offsets = status.offsets_age_seconds.map(|age| {
-        warning("LastLag", "", format!("The groups' offsets were copied {age:.1} s ago. A group repeats what it has read since."))
+        warning(Reason::LastLag, "", format!("The groups' offsets were copied {age:.1} s ago. A group repeats what it has read since."))
     });
     lags.chain(offsets).collect()
 }
@@ -52,7 +53,7 @@ fn aborted(member: &Member, progress: &Progress) -> Vec<LinkFinding> {
             "The open transactions in {label} of these producers are aborted: {}. The source may have committed them, and other partitions here may have their commit.",
             listed(&of.aborted_producers)
         );
-        warning("AbortedTransaction", &label, message)
+        warning(Reason::AbortedTransaction, &label, message)
     });
     findings.collect()
 }
@@ -97,7 +98,7 @@ impl Control {
             let failing = failing_over(&member::renewed(&self.metadata.image(), &members));
             let progress = self.progress(link, &failing).await;
             findings.extend(self.promote_settled(&failing, &progress).await);
-            if Instant::now() >= deadline || !self.is_controller() {
+            if Instant::now() >= deadline || !self.metadata.is_controller() {
                 let left = failing_over(&member::renewed(&self.metadata.image(), &failing));
                 findings.extend(readiness::settled(&left, &progress));
                 let failure = started
@@ -105,7 +106,7 @@ impl Control {
                     .or_else(|| (!left.is_empty()).then(|| "it is still under way".to_owned()));
                 findings.extend(failure.map(|why| {
                     blocker(
-                        "NotComplete",
+                        Reason::NotComplete,
                         "",
                         format!("The fail-over has not ended: {why}."),
                     )

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use broker_link::finding;
 use futures::future::BoxFuture;
 use machine::metadata::link::{Phase, Request};
 use tokio::time::{Instant, sleep};
@@ -12,7 +13,7 @@ use super::observed::Part;
 use super::offsets::Pass;
 use super::reconcile::Reconciler;
 use super::topics::Catalog;
-use super::{Control, Session, Watch, finding, link_command, survey};
+use super::{Control, Session, Watch, link_command, survey};
 use crate::client::{Error, Source};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(500);

@@ -3,8 +3,8 @@
 use std::collections::VecDeque;
 
 use api::admin::LinkFinding;
-
-use super::finding::warning;
+use broker_link::Reason;
+use broker_link::finding::warning;
 
 /// Observations that wait to be copied. Dropping one can only overstate the lag.
 const WAITING_MAX: usize = 64;
@@ -147,7 +147,7 @@ impl Track {
             let message = format!(
                 "The source's retention may soon delete records of '{topic}' that are not copied yet. Raise the retention there until the link has caught up."
             );
-            findings.push(warning("RetentionRisk", topic, message));
+            findings.push(warning(Reason::RetentionRisk, topic, message));
         }
         let present_ms = (is_behind && self.copied() > 0).then_some(lag_ms);
         let missed_ms = present_ms.max(self.lag_at_news_ms.take());
@@ -156,7 +156,7 @@ impl Track {
         self.tombstone_lag_ms = self.tombstone_lag_ms.max(missed_ms);
         findings.extend(self.tombstone_lag_ms.map(|lag_ms| {
             let message = format!("The lag of '{topic}' has been {} s, which is above its delete.retention.ms. The mirror may keep keys that the source has deleted. Delete the topic here to copy it again.", lag_ms / 1_000);
-            warning("MissedTombstones", topic, message)
+            warning(Reason::MissedTombstones, topic, message)
         }));
         findings
     }

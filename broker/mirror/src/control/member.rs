@@ -3,11 +3,11 @@
 use std::sync::Arc;
 
 use api::admin::{LinkFinding, LinkSelection};
+use broker_link::Reason;
+use broker_link::finding::{blocker, warning};
 use machine::metadata::image::Image;
 use machine::metadata::link::{Mirror, Move, Phase};
 use model::{TopicId, TopicPartition};
-
-use super::finding::{blocker, warning};
 
 #[derive(Clone, Debug)]
 pub(super) struct Member {
@@ -47,7 +47,7 @@ pub(super) fn chosen(
     };
     let unmatched = patterns.iter().filter(is_unmatched).map(|pattern| {
         let message = format!("No mirror of the link matches '{pattern}'. `millrace link show {link}` lists the mirrors and the conflicts.");
-        blocker("NoMirror", pattern, message)
+        blocker(Reason::NoMirror, pattern, message)
     });
     let unmatched = unmatched.collect();
     (members, unmatched)
@@ -108,7 +108,7 @@ impl Member {
     pub(super) fn missed_tombstones(&self) -> Option<LinkFinding> {
         self.mirror.has_missed_tombstones.then(|| {
             let message = format!("The lag of '{}' has been above its delete.retention.ms. The mirror may keep keys that the source has deleted. Delete the topic here to copy it again.", self.name);
-            warning("MissedTombstones", &self.name, message)
+            warning(Reason::MissedTombstones, &self.name, message)
         })
     }
 
@@ -117,8 +117,7 @@ impl Member {
         let Phase::Stopped(stop) = &self.mirror.phase else {
             return None;
         };
-        let reason = format!("{:?}", stop.cause);
-        Some(blocker(&reason, &self.name, &stop.message))
+        Some(blocker(stop.cause.into(), &self.name, &stop.message))
     }
 }
 

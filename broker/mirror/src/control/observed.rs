@@ -4,15 +4,15 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use api::admin::LinkFinding;
+use broker_link::Reason;
+use broker_link::finding::{blocker, listed, warning};
 use machine::metadata::link::Phase;
 use model::{Offset, TopicId};
 
-use super::finding::{blocker, listed, warning};
 use super::lag::{Retention, Span, Track};
 use super::member::Member;
 use super::offsets::Ends;
 use super::protocol::Progress;
-use super::reconcile::NOT_CREATED;
 use super::survey::{self, Spans};
 use super::topics::Catalog;
 use crate::client::Error;
@@ -176,7 +176,7 @@ impl Observed {
     /// Whether a selected topic has no mirror yet.
     pub(super) fn lacks_mirrors(&self) -> bool {
         let findings = self.findings.get(&Part::Topics);
-        findings.is_none_or(|all| all.iter().any(|of| of.reason == NOT_CREATED))
+        findings.is_none_or(|all| all.iter().any(|of| of.reason == Reason::NotCreated.name()))
     }
 }
 
@@ -196,7 +196,7 @@ fn stray_writes(member: &Member, source: &[Span], ends: &[Offset]) -> Option<Lin
         .collect();
     (!ranges.is_empty()).then(|| {
         let message = format!("The source has records that came after the promotion and are not here: {}. Move their producers, and write the records again.", listed(ranges));
-        warning("StrayWrites", &member.name, message)
+        warning(Reason::StrayWrites, &member.name, message)
     })
 }
 
@@ -205,16 +205,16 @@ pub(super) fn ends_failed(failures: Vec<(String, Error)>) -> Vec<LinkFinding> {
     let mut by_cause: BTreeMap<_, Vec<String>> = BTreeMap::new();
     for (topic, error) in failures {
         let reason = if survey::is_denied(&error) {
-            "MissingRight"
+            Reason::MissingRight
         } else {
-            "SourceUnavailable"
+            Reason::SourceUnavailable
         };
         by_cause
             .entry((reason, error.to_string()))
             .or_default()
             .push(topic);
     }
-    let finding = |((reason, cause), topics): ((&str, String), Vec<String>)| {
+    let finding = |((reason, cause), topics): ((Reason, String), Vec<String>)| {
         blocker(
             reason,
             "",

@@ -4,12 +4,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use api::admin::LinkFinding;
+use broker_link::Reason;
+use broker_link::finding::{blocker, counted, listed, warning};
 use futures::future::BoxFuture;
 use futures::stream::{self, StreamExt as _};
 use model::{TopicId, TopicPartition};
 use serde::{Deserialize, Serialize};
 
-use super::finding::{blocker, listed, warning};
 use super::groups::{self, Commits, Kind, SourceGroup};
 use super::member::Member;
 use super::{Control, Session, patterns, survey};
@@ -136,11 +137,11 @@ fn failed(subject: &str, error: &Error) -> LinkFinding {
     let message = format!("Offsets are not copied: {error}.");
     match survey::is_denied(error) {
         true => blocker(
-            "MissingRight",
+            Reason::MissingRight,
             subject,
             format!("{message} Allow the link's user Describe on the groups."),
         ),
-        false => blocker("OffsetsNotCopied", subject, message),
+        false => blocker(Reason::OffsetsNotCopied, subject, message),
     }
 }
 
@@ -149,7 +150,7 @@ pub(super) fn share_groups(groups: &[SourceGroup]) -> Option<LinkFinding> {
     let names: Vec<&str> = shared.map(|group| group.id.as_str()).collect();
     (!names.is_empty()).then(|| {
         let message = format!("The state of share groups is not copied: {}. Set their start with `millrace group seek`.", listed(names));
-        warning("ShareGroups", "", message)
+        warning(Reason::ShareGroups, "", message)
     })
 }
 
@@ -216,7 +217,7 @@ impl Control {
             let positions = capped(uncapped, pass.ends, &before);
             if positions.len() < count {
                 findings.push(blocker(
-                    "OffsetsNotCopied",
+                    Reason::OffsetsNotCopied,
                     &group,
                     "Some offsets are not copied, because a mirror's leader has not answered.",
                 ));
@@ -244,7 +245,7 @@ impl Control {
         {
             match answers.remove(&group) {
                 None => findings.push(blocker(
-                    "OffsetsNotCopied",
+                    Reason::OffsetsNotCopied,
                     &group,
                     "The group's coordinator here has not answered.",
                 )),
@@ -264,11 +265,11 @@ impl Control {
 }
 
 fn group_behind(group: &str, count: usize) -> LinkFinding {
-    let partitions = super::finding::counted(count, "partition");
+    let partitions = counted(count, "partition");
     let message = format!(
         "The group '{group}' is in use here, so its offsets are not copied. On {partitions} its offset here is missing or below the source's, so it may repeat or skip records. Stop its members at the source, and set its position with `millrace group seek`."
     );
-    warning("GroupBehind", group, message)
+    warning(Reason::GroupBehind, group, message)
 }
 
 #[cfg(test)]

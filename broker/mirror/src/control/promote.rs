@@ -8,10 +8,11 @@
 use std::time::Duration;
 
 use api::admin::{LinkFinding, LinkReport, LinkSelection};
+use broker_link::Reason;
+use broker_link::finding::{blocker, counted, report};
 use machine::metadata::link::Phase;
 use tokio::time::{Instant, timeout_at};
 
-use super::finding::{blocker, counted, report};
 use super::member::{self, Member, names};
 use super::promotion::{Checked, Promotion, passed, unavailable};
 use super::{Control, Watch, survey};
@@ -25,7 +26,7 @@ const ABANDONED_AFTER_MS: i64 = 10_000;
 
 fn not_logged(why: String) -> Vec<LinkFinding> {
     vec![blocker(
-        "NotLogged",
+        Reason::NotLogged,
         "",
         format!("The mirrors' phase could not be changed: {why}. Repeat the promotion."),
     )]
@@ -84,14 +85,14 @@ impl Control {
         self.resume(chosen).await.map_err(not_logged)?;
         let Some((session, stored)) = self.link(link) else {
             return Err(vec![blocker(
-                "LinkDeleted",
+                Reason::LinkDeleted,
                 "",
                 "The link is deleted. Create it again, or run `millrace link fail-over`.",
             )]);
         };
         if stored.is_paused {
             return Err(vec![blocker(
-                "Paused",
+                Reason::Paused,
                 "",
                 "The link is paused. Run `millrace link resume` first.",
             )]);
@@ -100,7 +101,7 @@ impl Control {
         members.retain(|member| !member.is_promoted());
         let busy = |of: &Member| {
             blocker(
-                "NotFollowing",
+                Reason::NotFollowing,
                 &of.name,
                 "A fail-over or a resync of the mirror is under way.",
             )
@@ -137,7 +138,7 @@ impl Control {
         let checking = Box::pin(promotion.check_paused(deadline - PAUSE_MARGIN, repeats_schemas));
         let late = |_| {
             vec![blocker(
-                "Timeout",
+                Reason::Timeout,
                 "",
                 format!(
                     "The checks did not end within {PAUSE_MAX:?}. Repeat the promotion, or promote fewer topics at once."

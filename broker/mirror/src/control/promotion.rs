@@ -3,9 +3,10 @@
 use std::time::Duration;
 
 use api::admin::{LinkFinding, matches_any};
+use broker_link::Reason;
+use broker_link::finding::{self, blocker};
 use tokio::time::{Instant, sleep, sleep_until};
 
-use super::finding::{self, blocker};
 use super::groups::{self, Commits};
 use super::member::{Member, names};
 use super::observed::ends_failed;
@@ -42,7 +43,7 @@ pub(super) fn unavailable(error: Error) -> Vec<LinkFinding> {
     let message = format!(
         "The source cannot be checked: {error}. If it is lost, run `millrace link fail-over`."
     );
-    vec![blocker("SourceUnavailable", "", message)]
+    vec![blocker(Reason::SourceUnavailable, "", message)]
 }
 
 fn watermarks(progress: &Progress) -> Ends {
@@ -90,7 +91,7 @@ impl Promotion<'_> {
         let is_quick = began.elapsed() < LAST_COPY_AFTER;
         if !is_quick {
             let message = "The registry is too slow to be compared while writes wait. A schema that was registered during the promotion is missing here.";
-            findings.push(finding::warning("SchemasComparedEarly", "", message));
+            findings.push(finding::warning(Reason::SchemasComparedEarly, "", message));
         }
         Ok((passed(findings)?, is_quick))
     }
@@ -240,7 +241,7 @@ impl Promotion<'_> {
             let message = format!(
                 "The source's groups cannot be checked for members: {error}. To promote without this check, exclude the groups `*` in the link."
             );
-            vec![blocker("GroupsUnknown", "", message)]
+            vec![blocker(Reason::GroupsUnknown, "", message)]
         };
         let (mut listed, failure) = groups::list(&self.source, &self.catalog.brokers).await;
         listed.retain(|group| !matches_any(excluded, &group.id));

@@ -1,13 +1,13 @@
-//! The questions between brokers: to the controller, to the mirrors' leaders, and to the groups' coordinators.
+//! The questions between brokers: to the mirrors' leaders, and to the groups' coordinators.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use api::admin::{LinkFinding, LinkSelection};
+use api::admin::LinkFinding;
 use broker_peer::{Encode, Json, Service};
 use bytes::Bytes;
-use futures::future::{BoxFuture, join_all};
+use futures::future::join_all;
 use model::{BrokerId, TopicId, TopicPartition};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -19,23 +19,8 @@ use crate::copy::PartitionProgress;
 
 const PROGRESS_TIMEOUT: Duration = Duration::from_secs(2);
 
-#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub(crate) enum Action {
-    Promote,
-    FailOver,
-    Resync,
-}
-
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) enum Question {
-    /// To the controller. The answer is a `LinkStatus`.
-    Status { link: String },
-    /// To the controller. The answer is a `LinkReport`.
-    Act {
-        link: String,
-        action: Action,
-        selection: LinkSelection,
-    },
     /// The answer is a `Vec<PartitionProgress>`.
     Progress { link: String },
     /// The answer is a `Vec<PartitionProgress>`.
@@ -64,33 +49,8 @@ fn json<T: Serialize>(answer: &T) -> Option<Bytes> {
 }
 
 impl Control {
-    pub(super) fn serve(self: &Arc<Self>) {
-        let control = Arc::downgrade(self);
-        self.mesh.serve_questions(
-            move |question: Question| -> BoxFuture<'static, Option<Bytes>> {
-                let control = control.upgrade();
-                Box::pin(async move { control?.answer(question).await })
-            },
-        );
-    }
-
-    async fn answer(self: Arc<Self>, question: Question) -> Option<Bytes> {
+    pub(super) async fn answer(self: Arc<Self>, question: Question) -> Option<Bytes> {
         match question {
-            Question::Status { link } => {
-                self.is_controller().then_some(())?;
-                json(&self.status_here(&link))
-            }
-            Question::Act {
-                link,
-                action,
-                selection,
-            } => {
-                self.is_controller().then_some(())?;
-                // A task, so that a caller that goes away leaves no promotion half done.
-                let stop = self.stop.clone();
-                let acting = stop.run_until_cancelled_owned(self.act_here(link, action, selection));
-                json(&tokio::spawn(acting).await.ok()??.ok()?)
-            }
             Question::Progress { link } => json(&self.copier.progress(&link).await),
             Question::Seal { topics } => json(&self.copier.seal(&topics).await),
             Question::Verify { id, partition } => json(&self.verify_here(id, partition).await),

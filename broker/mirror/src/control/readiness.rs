@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 
 use api::admin::LinkFinding;
+use broker_link::Reason;
+use broker_link::finding::{blocker, blocking, listed};
 
-use super::finding::{blocker, listed};
 use super::groups::{Commits, Subscription};
 use super::member::Member;
 use super::protocol::Progress;
@@ -31,7 +32,7 @@ fn each(
             let label = member.label(partition);
             findings.extend(match progress.get(&partition) {
                 Some(of) => check(member, &label, of, end),
-                None => Some(blocker("NoLeader", &label, format!("The leader of {label} here has not answered. Repeat the action when the partition is online."))),
+                None => Some(blocker(Reason::NoLeader, &label, format!("The leader of {label} here has not answered. Repeat the action when the partition is online."))),
             });
         }
     }
@@ -44,20 +45,20 @@ pub(super) fn same_topics(members: &[Member], catalog: &Catalog) -> Vec<LinkFind
         let name = &member.name;
         let Some(of) = catalog.origin(member) else {
             return Some(blocker(
-                "OtherTopic",
+                Reason::OtherTopic,
                 name,
                 format!("The source no longer lists the topic '{name}' that was copied."),
             ));
         };
         let (there, here) = (of.leaders.len(), member.partition_count);
-        (there != here).then(|| blocker("Partitions", name, format!("The topic '{name}' has {there} partitions at the source and {here} here. Repeat the promotion when the link has added them.")))
+        (there != here).then(|| blocker(Reason::Partitions, name, format!("The topic '{name}' has {there} partitions at the source and {here} here. Repeat the promotion when the link has added them.")))
     };
     members.iter().filter_map(check).collect()
 }
 
 fn behind(label: &str, here: i64, end: i64) -> LinkFinding {
     blocker(
-        "NotCaughtUp",
+        Reason::NotCaughtUp,
         label,
         format!(
             "{label} ends at offset {end} at the source and at {here} here. Repeat the promotion when the link has caught up."
@@ -88,7 +89,7 @@ fn open_transaction(label: &str, of: &PartitionProgress) -> Option<LinkFinding> 
         "The producer {} has an open transaction in {label} from offset {}. Stop the transactional producers first.",
         open.producer_id, open.first_offset.0
     );
-    Some(blocker("OpenTransaction", label, message))
+    Some(blocker(Reason::OpenTransaction, label, message))
 }
 
 /// Every leader obeys the phase, and no forwarded write is on its way.
@@ -100,7 +101,7 @@ pub(super) fn writes_paused(members: &[Member], progress: &Progress) -> Vec<Link
         |member, label, of, _| {
             let is_quiet =
                 of.phase_epoch == member.mirror.phase_epoch && of.forwards_in_flight == 0;
-            (!is_quiet).then(|| blocker("WritesInFlight", label, format!("The source has not answered all writes that were forwarded to {label}. Repeat the promotion.")))
+            (!is_quiet).then(|| blocker(Reason::WritesInFlight, label, format!("The source has not answered all writes that were forwarded to {label}. Repeat the promotion.")))
         },
     )
 }
@@ -111,7 +112,7 @@ pub(super) fn stood_still(before: &SourceEnds, now: &SourceEnds) -> Vec<LinkFind
         .filter(|(topic, ends)| now.get(*topic) != Some(*ends));
     let finding = |(topic, _): (&String, _)| {
         blocker(
-            "SourceIsWritten",
+            Reason::SourceIsWritten,
             topic,
             format!(
                 "A producer still writes to '{topic}' at the source. Stop it, or point it to this cluster."
@@ -130,7 +131,7 @@ pub(super) fn settled(members: &[Member], progress: &Progress) -> Vec<LinkFindin
         |member, label, of, _| {
             let waits = || {
                 blocker(
-                    "NotSettled",
+                    Reason::NotSettled,
                     label,
                     format!("The replicas of {label} have not confirmed its last records."),
                 )
@@ -149,12 +150,15 @@ pub(super) fn equal_ends(
 ) -> Vec<LinkFinding> {
     each(members, progress, ends, |_, label, of, end| {
         let (here, end) = (of.log_end.0, end.max(of.source_end.map_or(0, |end| end.0)));
-        let hidden = of.notes.iter().find(|note| note.reason == "HiddenRecords");
+        let hidden = of
+            .notes
+            .iter()
+            .find(|note| note.reason == Reason::HiddenRecords.name());
         match here.cmp(&end) {
             std::cmp::Ordering::Less => Some(behind(label, here, end)),
-            std::cmp::Ordering::Equal => hidden.cloned().map(super::finding::blocking),
+            std::cmp::Ordering::Equal => hidden.cloned().map(blocking),
             std::cmp::Ordering::Greater => Some(blocker(
-                "Diverged",
+                Reason::Diverged,
                 label,
                 format!("{label} ends at offset {here} here, and only at {end} at the source."),
             )),
@@ -185,7 +189,7 @@ pub(super) fn no_reader(
     };
     (!read.is_empty()).then(|| {
         let message = format!("The group '{group}' has members at the source that {verb} {}. Move or stop them, or add the group to the link's excluded groups.", listed(read));
-        blocker("GroupHasMembers", group, message)
+        blocker(Reason::GroupHasMembers, group, message)
     })
 }
 

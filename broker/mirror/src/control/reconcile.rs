@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use api::admin::LinkFinding;
+use broker_link::Reason;
+use broker_link::finding::{blocker, listed, warning};
 use machine::metadata::command::{Assignment, Command};
 use machine::metadata::image::ConfigResource;
 use machine::metadata::link::{NewMirror, Phase, Request, Stop};
@@ -12,7 +14,6 @@ use tokio::time::Instant;
 use uuid::Uuid;
 
 use super::configs::{self, Choice, SourceConfig};
-use super::finding::{blocker, listed, warning};
 use super::lag::Retention;
 use super::member::{Member, members, names};
 use super::topics::{self, Catalog, SourceTopic};
@@ -48,11 +49,11 @@ pub(super) fn configs_failed(failures: Vec<(String, Error)>) -> Vec<LinkFinding>
         );
         match is_denied {
             true => warning(
-                "MissingRight",
+                Reason::MissingRight,
                 "",
                 format!("{message} Allow the link's user DescribeConfigs on the topics."),
             ),
-            false => warning("ConfigsNotCopied", "", message),
+            false => warning(Reason::ConfigsNotCopied, "", message),
         }
     };
     by_cause.into_iter().map(finding).collect()
@@ -92,7 +93,7 @@ impl Control {
             };
             if let Err(why) = self.submit(link_command(request)).await {
                 return vec![blocker(
-                    "NotPinned",
+                    Reason::NotPinned,
                     "",
                     format!("The source's cluster id is not stored: {why}."),
                 )];
@@ -108,7 +109,7 @@ impl Control {
         if !catalog.is_cluster(link.source_id.as_deref()) {
             plan.create.clear();
             plan.findings = vec![blocker(
-                "OtherCluster",
+                Reason::OtherCluster,
                 "",
                 catalog.other_cluster(link.source_id.as_deref()),
             )];
@@ -139,7 +140,7 @@ impl Control {
                 .await
             {
                 findings.push(blocker(
-                    "NotGrown",
+                    Reason::NotGrown,
                     &member.name,
                     format!("The mirror cannot get {count} partitions: {why}."),
                 ));
@@ -197,14 +198,14 @@ impl Control {
         }
         let refused = memory.refused.iter().map(|(name, (_, why))| {
             blocker(
-                NOT_CREATED,
+                Reason::NotCreated,
                 name,
                 format!("The mirror of '{name}' is not created: {why}."),
             )
         });
         let waiting = (!later.is_empty()).then(|| {
             warning(
-                NOT_CREATED,
+                Reason::NotCreated,
                 "",
                 format!("These mirrors are created next: {}.", listed(&later)),
             )
@@ -252,7 +253,7 @@ impl Control {
                     let choice = Choice::of(&configs);
                     if let Err(why) = self.configure(member, &choice).await {
                         findings.push(warning(
-                            "ConfigsNotCopied",
+                            Reason::ConfigsNotCopied,
                             &name,
                             format!("The configs of '{name}' are not copied: {why}."),
                         ));
@@ -288,19 +289,13 @@ impl Control {
     }
 }
 
-/// The reason of a finding about a selected topic that has no mirror yet.
-pub(super) const NOT_CREATED: &str = "NotCreated";
-
-/// The reason of a finding about selected topics that a finished link leaves at the source.
-pub(super) const NOT_MIRRORED: &str = "NotMirrored";
-
 fn not_mirrored(topics: &[String]) -> Option<LinkFinding> {
     (!topics.is_empty()).then(|| {
         let message = format!(
             "The link has finished, so it does not copy {}. To copy them, change the link's spec, or delete the link and create it again.",
             listed(topics)
         );
-        warning(NOT_MIRRORED, "", message)
+        warning(Reason::NotMirrored, "", message)
     })
 }
 
@@ -325,7 +320,7 @@ impl Reconciler {
                     "The source does not list the topic '{}'. Allow the link's user Describe and Read on it.",
                     member.name
                 );
-                hidden.push(blocker("MissingRight", &member.name, message));
+                hidden.push(blocker(Reason::MissingRight, &member.name, message));
                 continue;
             }
             let since = before.get(&member.id).copied().unwrap_or_else(Instant::now);

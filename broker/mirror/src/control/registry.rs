@@ -6,6 +6,8 @@ use std::sync::Arc;
 use api::admin::{LinkCredentials, LinkFinding};
 use api::secret::Secret;
 use broker_contract::registration::{Given, SUBJECT_BYTES_MAX, is_blank};
+use broker_link::Reason;
+use broker_link::finding::{blocker, listed, warning};
 use broker_outbound::{ClientTls, HttpRequest, Outbound, Url};
 use bytes::Bytes;
 use futures::future::BoxFuture;
@@ -14,8 +16,6 @@ use machine::metadata::registry::{Config, Place, name};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
-
-use super::finding::{blocker, listed, warning};
 
 const ASKED_AT_ONCE: usize = 8;
 const RESPONSE_BYTES_MAX: usize = 8 << 20;
@@ -116,7 +116,7 @@ fn unknown_keys(scope: &str, keys: Vec<String>) -> Option<LinkFinding> {
             "The registry here lacks these settings, so they are not copied: {}.",
             listed(keys)
         );
-        warning("SchemaConfigLeftOut", scope, message)
+        warning(Reason::SchemaConfigLeftOut, scope, message)
     })
 }
 
@@ -182,7 +182,7 @@ impl Registry {
         listing.findings.extend(unknown_keys("", unknown));
         listing.findings.extend((!invalid.is_empty()).then(|| {
             blocker(
-                "SchemasNotCopied",
+                Reason::SchemasNotCopied,
                 "",
                 format!(
                     "The names of these subjects are not valid here: {}.",

@@ -4,12 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use api::admin::{LinkFinding, LinkReport, LinkSelection};
+use broker_link::Reason;
+use broker_link::finding::{blocker, counted, listed, report, warning};
 use machine::metadata::command::Command;
 use machine::metadata::image::ConfigResource;
 use machine::metadata::link::{Cause, Phase, Request, Reread};
 use model::TopicId;
 
-use super::finding::{blocker, counted, listed, report, warning};
 use super::member::{self, Member, names};
 use super::offsets::{GroupCopy, Position, Stored};
 use super::topics::{Catalog, SourceTopic};
@@ -92,7 +93,7 @@ impl Control {
     ) -> Result<Vec<LinkFinding>, LinkFinding> {
         let deleted = || {
             blocker(
-                "LinkDeleted",
+                Reason::LinkDeleted,
                 "",
                 "The link is deleted. Create it again first.",
             )
@@ -100,7 +101,7 @@ impl Control {
         let (session, stored) = self.link(link).ok_or_else(deleted)?;
         let unavailable = |error: crate::client::Error| {
             blocker(
-                "SourceUnavailable",
+                Reason::SourceUnavailable,
                 "",
                 format!("Nothing was discarded: {error}."),
             )
@@ -109,7 +110,11 @@ impl Control {
         let catalog = survey::catalog(&source).await.map_err(unavailable)?;
         let pinned = stored.source_id.as_deref();
         if !catalog.is_cluster(pinned) {
-            return Err(blocker("OtherCluster", "", catalog.other_cluster(pinned)));
+            return Err(blocker(
+                Reason::OtherCluster,
+                "",
+                catalog.other_cluster(pinned),
+            ));
         }
         let mut findings = Vec::new();
         let mut readers: Option<Result<Readers, String>> = None;
@@ -125,7 +130,7 @@ impl Control {
                 let message = format!(
                     "The source has no topic '{name}', so its records here stay. Run `millrace link fail-over`, or delete the topic."
                 );
-                findings.push(blocker("Deleted", name, message));
+                findings.push(blocker(Reason::Deleted, name, message));
                 continue;
             };
             let outcome = match remedy(member, stop.cause, &catalog) {
@@ -154,7 +159,7 @@ impl Control {
             };
             let failed = |why| {
                 Some(blocker(
-                    "NotRestarted",
+                    Reason::NotRestarted,
                     name,
                     format!("The mirror '{name}' was not restarted: {why}."),
                 ))
@@ -178,7 +183,7 @@ impl Control {
             member.name,
             listed(labels)
         );
-        Some(blocker("HasStreams", &member.name, message))
+        Some(blocker(Reason::HasStreams, &member.name, message))
     }
 
     async fn continue_copy(&self, member: &Member) -> Result<(), String> {
@@ -323,7 +328,7 @@ impl Control {
             }
         }
         let message = sentences.join(" ");
-        Ok(warning("Discarded", name, message))
+        Ok(warning(Reason::Discarded, name, message))
     }
 }
 

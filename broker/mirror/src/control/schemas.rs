@@ -4,15 +4,18 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use api::admin::LinkFinding;
 use broker_contract::registration::{Candidate, Given, Judgement, Offer};
+use broker_link::Reason;
+use broker_link::finding::{blocker, warning};
+use broker_metadata::TermEnd;
 use machine::metadata::command::Command;
 use machine::metadata::image::Image;
 use machine::metadata::link;
 use machine::metadata::registry::{self, Config, Mode, Place, Request, name};
 
-use super::finding::{blocker, warning};
 use super::member::{Member, members};
 use super::registry::{Listing, Registry};
 use super::{Control, Session, Watch, link_command};
@@ -22,9 +25,10 @@ pub(super) type Compared = BTreeMap<Place, i32>;
 
 /// Schemas that one pass holds in memory.
 const FETCHED_BYTES_MAX: usize = 64 << 20;
+const END_IMPORT_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Whether a link still copies schemas.
-pub(super) fn is_wanted(image: &Image) -> bool {
+fn is_wanted(image: &Image) -> bool {
     image.links.by_name.iter().any(|(name, link)| {
         Session::of(name, link).is_some_and(|session| session.spec.registry.is_some()) && {
             let members = members(image, name);
@@ -37,12 +41,12 @@ fn conflict((subject, number): &Place, why: &str) -> LinkFinding {
     let message = format!(
         "Version {number} of the subject '{subject}' cannot be copied: {why}. Delete the schema here permanently, or remove the registry from the link."
     );
-    blocker("SchemaConflict", subject, message)
+    blocker(Reason::SchemaConflict, subject, message)
 }
 
 fn not_copied(why: &str) -> Vec<LinkFinding> {
     vec![blocker(
-        "SchemasNotCopied",
+        Reason::SchemasNotCopied,
         "",
         format!("Schemas are not copied: {why}."),
     )]
@@ -175,13 +179,13 @@ impl Control {
         }
         findings.extend((!is_complete).then(|| {
             warning(
-                "SchemasNotChecked",
+                Reason::SchemasNotChecked,
                 "",
                 "Only the first 64 MiB of schemas are checked.",
             )
         }));
         let message = "This cluster's registry takes no new schema from clients until every topic of the link is promoted.";
-        findings.push(warning("ImportMode", "", message));
+        findings.push(warning(Reason::ImportMode, "", message));
         findings
     }
 
@@ -235,7 +239,7 @@ impl Control {
                 is_permanent: false,
             };
             if let Err(why) = self.submit(Command::Registry(request)).await {
-                findings.push(warning("SchemaNotDeleted", &subject, format!("Version {number} of '{subject}' is deleted at the source and stays here: {why}.")));
+                findings.push(warning(Reason::SchemaNotDeleted, &subject, format!("Version {number} of '{subject}' is deleted at the source and stays here: {why}.")));
             }
         }
         // The source may use the number of a permanently deleted version again.
@@ -252,7 +256,7 @@ impl Control {
             };
             if let Err(why) = self.submit(Command::Registry(request)).await {
                 findings.push(warning(
-                    "SchemaConfigLeftOut",
+                    Reason::SchemaConfigLeftOut,
                     &scope,
                     format!("A config of the registry is not copied: {why}."),
                 ));
@@ -306,6 +310,31 @@ impl Control {
                     .await
             }
         }
+    }
+
+    /// Ends the mode `IMPORT` once no link needs it, whenever this broker is the controller.
+    pub(super) async fn end_imports(&self) {
+        let term = || async {
+            let mut images = self.metadata.watch();
+            let (mut known, mut has_importer) = (link::Links::default(), false);
+            loop {
+                let image = images.borrow_and_update().clone();
+                if !broker_link::are_same_links(&known, &image.links) {
+                    (known, has_importer) = (image.links.clone(), is_wanted(&image));
+                }
+                if !has_importer && image.links.import.is_some() {
+                    self.end_import().await;
+                    if self.metadata.image().links.import.is_some() {
+                        tokio::time::sleep(END_IMPORT_INTERVAL).await;
+                        continue;
+                    }
+                }
+                if images.changed().await.is_err() {
+                    return;
+                }
+            }
+        };
+        while self.metadata.while_controller(term()).await == TermEnd::Deposed {}
     }
 
     /// Gives the registry back to the clients, unless a link still copies schemas.

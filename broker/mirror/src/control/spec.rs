@@ -1,8 +1,8 @@
 //! Checks the spec of a link without IO.
 
 use api::admin::{LinkCredentials, LinkSpec};
+use broker_link::finding::printable;
 
-use super::finding::printable;
 use crate::client::{Address, Login};
 
 /// Addresses of a spec, and patterns of each of its lists.

@@ -1,20 +1,15 @@
 //! The status of a link, from the image and from the controller's observations.
 
-use std::time::Duration;
-
 use api::admin::{LinkMember, LinkState, LinkStatus, NAMES_MAX};
+use broker_link::Reason;
+use broker_link::finding::{blocker, counted, listed, named, printable};
 use machine::metadata::link::{Link, Phase};
 
 use super::Control;
-use super::finding::{blocker, counted, listed, named, printable};
 use super::lag::Track;
 use super::member::{Member, members};
 use super::observed::{Observed, Part};
-use super::protocol::Question;
-use super::reconcile::NOT_MIRRORED;
 use crate::client::Error;
-
-const STATUS_TIMEOUT: Duration = Duration::from_secs(3);
 
 impl Observed {
     fn member(&self, member: &Member, link: Option<&Link>, now_ms: i64) -> LinkMember {
@@ -33,7 +28,7 @@ impl Observed {
             }),
         };
         let orphan = (link.is_none() && member.is_copying())
-            .then(|| blocker("LinkDeleted", &member.name, DELETED));
+            .then(|| blocker(Reason::LinkDeleted, &member.name, DELETED));
         LinkMember {
             name: member.name.to_string(),
             state,
@@ -127,9 +122,9 @@ impl Observed {
         let is_done = state == LinkState::Promoted;
         let mut findings = Vec::new();
         for (part, of_part) in &self.findings {
-            let shown = of_part
-                .iter()
-                .filter(|of| !is_done || *part == Part::Ends || of.reason == NOT_MIRRORED);
+            let shown = of_part.iter().filter(|of| {
+                !is_done || *part == Part::Ends || of.reason == Reason::NotMirrored.name()
+            });
             findings.extend(shown.cloned());
         }
         let copied_ms = self
@@ -159,23 +154,6 @@ fn age(at_ms: i64, now_ms: i64) -> f64 {
 }
 
 impl Control {
-    pub(crate) async fn status(&self, name: &str) -> LinkStatus {
-        let question = Question::Status {
-            link: name.to_owned(),
-        };
-        if let Some(controller) = self.metadata.controller()
-            && let Some(status) = self.ask(controller, &question, STATUS_TIMEOUT).await
-        {
-            return status;
-        }
-        let mut status = self.status_here(name);
-        if status.state == LinkState::Copying {
-            status.state = LinkState::Unknown;
-            status.message = "The controller has not answered.".to_owned();
-        }
-        status
-    }
-
     pub(super) fn status_here(&self, name: &str) -> LinkStatus {
         let image = self.metadata.image();
         let link = image.links.by_name.get(name).map(|link| &**link);

@@ -3,10 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use api::admin::{LinkFinding, NameFilter};
+use broker_link::Reason;
+use broker_link::finding::{blocker, listed, printable, warning};
 use machine::metadata::link::{Cause, Phase, Stop};
 use uuid::Uuid;
 
-use super::finding::{blocker, listed, warning};
 use super::member::Member;
 
 /// The source's brokers and topics at one moment.
@@ -94,14 +95,15 @@ pub(super) fn plan(
             let message = format!(
                 "The topic '{name}' exists here and is no mirror of this link. Delete it, or exclude it from the link."
             );
-            plan.findings.push(blocker("Conflict", name, message));
+            plan.findings.push(blocker(Reason::Conflict, name, message));
         } else if !of.leaders.is_empty() {
             plan.create.push(name.clone());
         }
     }
     if !internal.is_empty() {
         let message = format!("Internal topics are not copied: {}.", listed(internal));
-        plan.findings.push(warning("InternalTopics", "", message));
+        plan.findings
+            .push(warning(Reason::InternalTopics, "", message));
     }
     plan
 }
@@ -117,7 +119,7 @@ pub(super) fn deleted(member: &Member) -> Stop {
 pub(super) fn stop(cause: Cause, message: &str) -> Stop {
     Stop {
         cause,
-        message: super::finding::printable(message).into(),
+        message: printable(message).into(),
     }
 }
 

@@ -6,6 +6,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use api::admin::{LinkReport, LinkSelection};
+use broker_link::Reason;
+use broker_link::finding::{blocker, counted, report, warning};
 use futures::future::{BoxFuture, FutureExt as _, Shared};
 use futures::stream::{self, StreamExt as _};
 use model::TopicPartition;
@@ -14,7 +16,6 @@ use tokio::time::{Instant, sleep, timeout};
 use uuid::Uuid;
 
 use super::Control;
-use super::finding::{blocker, counted, report, warning};
 use super::member::{self, Member, names};
 use super::protocol::Question;
 use crate::copy::Verified;
@@ -38,7 +39,7 @@ impl Control {
             chosen.into_iter().partition(Member::is_promoted);
         let skipped = |of: &Member| {
             warning(
-                "Promoted",
+                Reason::Promoted,
                 &of.name,
                 "The topic is promoted, so it is not compared.",
             )
@@ -96,7 +97,7 @@ impl Control {
         );
         Verified {
             batches: 0,
-            findings: vec![blocker("NoLeader", &label, message)],
+            findings: vec![blocker(Reason::NoLeader, &label, message)],
         }
     }
 

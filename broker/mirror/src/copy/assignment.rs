@@ -4,13 +4,14 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use broker_link::Reason;
+use broker_link::finding::warning;
 use model::{Epoch, Offset, TopicPartition};
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use super::PartitionProgress;
 use super::halt::{Halt, Trouble};
-use super::progress::warning;
 
 const RETRY_MIN: Duration = Duration::from_millis(50);
 const RETRY_MAX: Duration = Duration::from_secs(2);
@@ -108,19 +109,19 @@ impl Assignment {
     pub(super) fn report(&self, progress: &mut PartitionProgress) {
         let state = self.state.lock();
         progress.source_end = state.source_end;
-        let mut note = |reason: &str, message: &str| {
-            let finding = warning(reason, &self.subject(), message.to_owned());
+        let mut note = |reason: Reason, message: &str| {
+            let finding = warning(reason, &self.subject(), message);
             progress.notes.push(finding);
         };
         if state.has_converted {
             note(
-                "Converted",
+                Reason::Converted,
                 "Messages of format 0 or 1 were converted to batches. Their offsets, keys, values and timestamps are the same.",
             );
         }
         if state.has_hidden {
             note(
-                "HiddenRecords",
+                Reason::HiddenRecords,
                 "The source does not give out its delayed records, so the mirror gets them only when they are due. Upgrade the source, or promote after they are due.",
             );
         }
@@ -129,7 +130,7 @@ impl Assignment {
         {
             let why = trouble.describe(&self.subject());
             note(
-                "NotCopying",
+                Reason::NotCopying,
                 &format!("The partition is not being copied, and is tried again: {why}"),
             );
         }

@@ -77,19 +77,3 @@ impl PartitionProgress {
             && self.forwards_in_flight == 0
     }
 }
-
-pub(super) fn warning(reason: &str, subject: &str, message: String) -> LinkFinding {
-    LinkFinding {
-        reason: reason.to_owned(),
-        subject: subject.to_owned(),
-        message,
-        is_blocking: false,
-    }
-}
-
-pub(super) fn blocker(reason: &str, subject: &str, message: String) -> LinkFinding {
-    LinkFinding {
-        is_blocking: true,
-        ..warning(reason, subject, message)
-    }
-}

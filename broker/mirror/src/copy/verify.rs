@@ -3,6 +3,8 @@
 use std::time::Duration;
 
 use api::admin::LinkFinding;
+use broker_link::Reason;
+use broker_link::finding::{blocker, warning};
 use broker_partition::{Handle, Limit, Read, ReadError, Role};
 use kafka_wire::messages::fetch;
 use kafka_wire::{ApiKey, Records};
@@ -15,7 +17,6 @@ use super::comparison::{Comparison, Difference};
 use super::entries::Entries;
 use super::halt::Trouble;
 use super::peer::{EARLIEST, LATEST, Peer, Place};
-use super::progress::{blocker, warning};
 use super::session::PARTITION_BYTES;
 use super::{Parts, Verified};
 
@@ -59,16 +60,12 @@ pub(super) async fn verify(parts: &Parts, partition: TopicPartition) -> Verified
         let finding = match &trouble {
             Trouble::Halt(halt) => {
                 let stop = halt.stop(&subject);
-                blocker(
-                    &format!("{:?}", stop.cause),
-                    &subject,
-                    stop.message.to_string(),
-                )
+                blocker(stop.cause.into(), &subject, &stop.message)
             }
             _ => {
                 let why = trouble.describe(&subject);
                 blocker(
-                    "Unverified",
+                    Reason::Unverified,
                     &subject,
                     format!("The partition could not be compared: {why}."),
                 )
@@ -153,7 +150,7 @@ impl<'a> Sides<'a> {
             let message = format!(
                 "The mirror starts at offset {start}, and the source at {source_start}. The records between them were not compared."
             );
-            findings.push(warning("LaterStart", subject, message));
+            findings.push(warning(Reason::LaterStart, subject, message));
         }
         Ok(Verified { batches, findings })
     }
@@ -347,18 +344,18 @@ fn finding(
     is_compacted: bool,
 ) -> LinkFinding {
     let (reason, fact) = match kind {
-        Difference::Missing => ("Missing", "Records that only the source has"),
+        Difference::Missing => (Reason::Missing, "Records that only the source has"),
         Difference::Extra if is_compacted => (
-            "Extra",
+            Reason::Extra,
             "Records that only the mirror has, as when the source removed their tombstones before they were copied",
         ),
-        Difference::Extra => ("Extra", "Records that only the mirror has"),
-        Difference::Changed => ("Changed", "Batches or records that differ"),
+        Difference::Extra => (Reason::Extra, "Records that only the mirror has"),
+        Difference::Changed => (Reason::Changed, "Batches or records that differ"),
         Difference::Unjudged => {
             let message = format!(
                 "Too many records are compacted on one side only, so {count} from offset {first} on were not judged. Verify again when both sides have compacted."
             );
-            return blocker("Unverified", subject, message);
+            return blocker(Reason::Unverified, subject, message);
         }
     };
     let message =

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use api::admin::{LinkFinding, LinkReport, LinkSelection};
+use broker_link::{Action, Reason};
 use broker_runtime::clock::wall_ms;
 use machine::metadata::link::{Phase, Request};
 
@@ -10,48 +11,38 @@ use super::finding::{self, Vhosts, blocker, counted, counted_vhosts, subject, wa
 use super::follow::Watch;
 use super::look::deleted;
 use super::merge::Merge;
-use super::observed::{Observed, STUCK};
-use super::protocol::Action;
+use super::observed::Observed;
 use super::survey::Route;
 use super::verdict::{not_caught_up, unsettled};
 use super::{Linked, Links};
 
 type Acted = Result<LinkReport, LinkFinding>;
 
+pub(super) fn log(link: &str, action: Action, report: &LinkReport) {
+    tracing::info!(link, ?action, is_ok = report.is_ok, "{}", report.message);
+}
+
 impl Links {
-    /// `None` if this broker has stopped being the controller.
-    pub(super) async fn act_here(
+    /// Runs `action` on the link of that name, and then closes its connections to the source.
+    pub(super) async fn act<F: Future<Output = Acted>>(
         &self,
         link: &str,
-        action: Action,
-        selection: &LinkSelection,
-    ) -> Option<LinkReport> {
-        self.parts.metadata.catch_up().await.ok()?;
+        action: impl FnOnce(Linked, Arc<Watch>) -> F,
+    ) -> LinkReport {
         let refused =
             |finding| finding::report(&Vhosts::new(), vec![finding], "", "nothing is done");
         let Some(of) = self.by_name(link) else {
-            return Some(refused(deleted()));
+            return refused(deleted());
         };
         let watch = self.watch(of.link.id);
-        let acted = match action {
-            Action::Verify => Box::pin(self.verify(&of, &watch, selection)).await,
-            Action::Promote => Box::pin(self.promote(of.link.id, &watch, selection)).await,
-            Action::FailOver => Box::pin(self.fail_over(&of, &watch, selection)).await,
-            Action::Resync => Box::pin(self.resync(&of, &watch)).await,
-        };
+        let acted = Box::pin(action(of, Arc::clone(&watch))).await;
         if let Some((_, source)) = &*watch.source.lock() {
             source.hang_up();
         }
-        let report = LinkReport {
+        LinkReport {
             source: watch.observed.lock().product.clone(),
             ..acted.unwrap_or_else(refused)
-        };
-        tracing::info!(link, ?action, is_ok = report.is_ok, "{}", report.message);
-        if !report.is_ok {
-            return self.is_controller().then_some(report);
         }
-        self.parts.metadata.await_others().await;
-        Some(report)
     }
 
     /// The chosen virtual hosts, and those of them that are not promoted.
@@ -72,7 +63,12 @@ impl Links {
     }
 
     /// A queue cannot be read without consuming it, so this compares definitions and counts what the source still has.
-    async fn verify(&self, of: &Linked, watch: &Watch, selection: &LinkSelection) -> Acted {
+    pub(super) async fn verify(
+        &self,
+        of: &Linked,
+        watch: &Watch,
+        selection: &LinkSelection,
+    ) -> Acted {
         let id = of.link.id;
         self.look(id, watch, true).await?;
         let (vhosts, _) = self.choose(id, watch, selection)?;
@@ -108,7 +104,7 @@ impl Links {
         ))
     }
 
-    async fn promote(&self, id: u64, watch: &Watch, selection: &LinkSelection) -> Acted {
+    pub(super) async fn promote(&self, id: u64, watch: &Watch, selection: &LinkSelection) -> Acted {
         let _alone = watch.promotion.lock().await;
         let is_done = matches!(self.choose(id, watch, selection), Ok((_, open)) if open.is_empty());
         if !is_done {
@@ -123,7 +119,12 @@ impl Links {
     }
 
     /// It asks the source nothing, and waits for no promotion.
-    async fn fail_over(&self, of: &Linked, watch: &Watch, selection: &LinkSelection) -> Acted {
+    pub(super) async fn fail_over(
+        &self,
+        of: &Linked,
+        watch: &Watch,
+        selection: &LinkSelection,
+    ) -> Acted {
         let id = of.link.id;
         let (all, open) = self.choose(id, watch, selection)?;
         let mut findings = left_at_source(&watch.observed.lock(), &open);
@@ -136,7 +137,7 @@ impl Links {
                 None => "the source was never seen empty, so any of its messages may be missing"
                     .to_owned(),
             };
-            findings.push(warning("LastLag", &member.name, message));
+            findings.push(warning(Reason::LastLag, &member.name, message));
         }
         let failed_over = Phase::Promoted {
             ends: Arc::default(),
@@ -154,7 +155,7 @@ impl Links {
     }
 
     /// Pins the cluster that the address leads to, and restarts stuck queues. It discards nothing.
-    async fn resync(&self, of: &Linked, watch: &Watch) -> Acted {
+    pub(super) async fn resync(&self, of: &Linked, watch: &Watch) -> Acted {
         let (link, source_id) = (
             of.link.id,
             self.source(of, watch).await?.identity().await?.id,
@@ -178,7 +179,9 @@ impl Links {
         let stuck = {
             let observed = watch.observed.lock();
             let faults = observed.queues.values().filter_map(|queue| queue.fault());
-            faults.filter(|fault| fault.reason == STUCK).count() as u64
+            faults
+                .filter(|fault| fault.reason == Reason::Stuck.name())
+                .count() as u64
         };
         if stuck > 0 {
             done = format!("the link tries {} again", counted(stuck, "queue"));
@@ -198,7 +201,7 @@ fn left_at_source(observed: &Observed, vhosts: &Vhosts) -> Vec<LinkFinding> {
         };
         let left = counted(left.filter(|left| *left > 0)?, "message");
         let message = format!("the source's queue still had {left} at the last poll");
-        Some(warning("LeftAtSource", &subject(name), message))
+        Some(warning(Reason::LeftAtSource, &subject(name), message))
     });
     queues.collect()
 }
@@ -216,7 +219,7 @@ fn chosen(known: Vhosts, selection: &LinkSelection) -> Result<Vhosts, LinkFindin
         .map(String::as_str)
         .or_else(|| known.is_empty().then_some("*"))
     {
-        Some(pattern) => Err(blocker("NoMatch", pattern, message)),
+        Some(pattern) => Err(blocker(Reason::NoMatch, pattern, message)),
         None => Ok(known
             .into_iter()
             .filter(|vhost| selection.selects(vhost))

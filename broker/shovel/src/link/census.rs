@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use amqp_wire::method::{Method, queue};
 use api::admin::LinkFinding;
+use broker_link::Reason;
 use futures::future::try_join_all;
 
 use super::Links;
@@ -96,7 +97,7 @@ pub(super) fn has_consumers(name: &QueueName, count: u64) -> LinkFinding {
         "it has {} at the source; move them here",
         counted(count, "other consumer")
     );
-    blocker("OtherConsumers", &subject(name), message)
+    blocker(Reason::OtherConsumers, &subject(name), message)
 }
 
 impl Links {

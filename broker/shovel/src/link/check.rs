@@ -1,13 +1,14 @@
 //! The dry run of a link. It changes nothing on either side.
 
 use api::admin::{LinkCredentials, LinkFinding, LinkReport, LinkSpec, RabbitSource};
+use broker_link::Reason;
 use broker_queue_store::values::json;
 use machine::metadata::policy::Author;
 use machine::value::Table;
 use serde_json::Value;
 
-use super::finding::{self, OTHER_CLUSTER, Vhosts, blocker, counted, counted_vhosts, warning};
-use super::merge::{MISSING, Merge};
+use super::finding::{self, Vhosts, blocker, counted, counted_vhosts, warning};
+use super::merge::Merge;
 use super::objects::{self, Key, Objects, text};
 use super::source::{Identity, Source};
 use super::{Links, look, selects};
@@ -58,7 +59,7 @@ impl Links {
         findings.extend(unusable(&all, &vhosts, source.user()));
         if vhosts.is_empty() {
             findings.push(blocker(
-                "NoMatch",
+                Reason::NoMatch,
                 "rabbitmq.vhosts",
                 "no virtual host of the source matches",
             ));
@@ -76,12 +77,12 @@ impl Links {
             found
                 .into_iter()
                 .map(|(_, of)| of)
-                .filter(|of| of.reason != MISSING),
+                .filter(|of| of.reason != Reason::NotImported.name()),
         );
         let image = self.parts.metadata.image();
         findings.extend(listed.iter().filter_map(|queue| queue.route(&image).1));
 
-        let messages = listed.iter().filter_map(|queue| queue.messages).sum();
+        let messages: u64 = listed.iter().filter_map(|queue| queue.messages).sum();
         let done = format!(
             "the source has {} in {} of {}",
             counted(messages, "message"),
@@ -102,7 +103,7 @@ async fn log_in(source: &Source, identity: &Identity, vhost: &str) -> Option<Lin
             let message = format!(
                 "{error}; check rabbitmq.url, and the user's permission in this virtual host"
             );
-            return Some(blocker("SourceUnavailable", vhost, message));
+            return Some(blocker(Reason::SourceUnavailable, vhost, message));
         }
     };
     // Without a configured name, each node of a cluster tells its own.
@@ -115,7 +116,7 @@ async fn log_in(source: &Source, identity: &Identity, vhost: &str) -> Option<Lin
         "rabbitmq.url leads to '{name}', and rabbitmq.management to '{}'; check that they are one cluster",
         identity.name
     );
-    Some(warning(OTHER_CLUSTER, "source", message))
+    Some(warning(Reason::OtherCluster, "source", message))
 }
 
 /// The definitions that an import would leave out, and the limits of the link's user.
@@ -133,7 +134,7 @@ fn unusable(all: &Objects, vhosts: &Vhosts, user: &str) -> Vec<LinkFinding> {
                     "Millrace has no exchanges of type '{}'; create a replacement here before the promotion",
                     text(object, "type")
                 );
-                findings.push(warning("UnsupportedType", &key.subject(), message));
+                findings.push(warning(Reason::UnsupportedType, &key.subject(), message));
             }
             "policies" => findings.extend(unusable_keys(key, object)),
             "permissions" if key.name() == user && text(object, "read") != ".*" => {
@@ -141,7 +142,7 @@ fn unusable(all: &Objects, vhosts: &Vhosts, user: &str) -> Vec<LinkFinding> {
                     "the link can move only queues that match '{}'; allow it to read .*",
                     text(object, "read")
                 );
-                findings.push(warning("MissingRight", &key.subject(), message));
+                findings.push(warning(Reason::MissingRight, &key.subject(), message));
             }
             _ => {}
         }
@@ -155,7 +156,7 @@ fn unusable_keys(key: &Key, policy: &Value) -> Vec<LinkFinding> {
     let findings = entries.filter_map(|(name, value)| {
         let message = format!("{name}: the key has no meaning here, or its value is invalid; the policy is imported without it");
         machine::policy::check(Author::User, &Table::from([(name, value)])).err()?;
-        Some(warning("LeftOut", &key.subject(), message))
+        Some(warning(Reason::LeftOut, &key.subject(), message))
     });
     findings.collect()
 }

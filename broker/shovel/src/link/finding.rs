@@ -1,43 +1,30 @@
-//! Builds findings and reports. Their texts may quote names from the source.
+//! Builds the findings and reports of links from RabbitMQ. Each message becomes a sentence.
 
 use std::collections::BTreeSet;
 use std::fmt::Display;
 use std::sync::Arc;
 
-use api::admin::{LinkFinding, LinkReport, Named, pattern_advice, unmatched_patterns};
+use api::admin::{LinkFinding, LinkReport, pattern_advice, unmatched_patterns};
+use broker_link::{Reason, finding};
 
 use crate::question::QueueName;
-
-pub(super) const NEEDS_CREDENTIALS: &str = "NeedsCredentials";
-pub(super) const OTHER_CLUSTER: &str = "OtherCluster";
-
-/// Findings that one report spells out.
-const REPORTED_MAX: usize = 1_000;
-const TEXT_CHARS_MAX: usize = 1_000;
+pub(super) use finding::{blocks, counted, named, printable};
 
 pub(super) type Vhosts = BTreeSet<Arc<str>>;
 
 /// A finding with its virtual host. One about a user has none.
 pub(super) type Found = (Option<Arc<str>>, LinkFinding);
 
-pub(super) fn warning(reason: &str, subject: &str, message: impl AsRef<str>) -> LinkFinding {
-    LinkFinding {
-        reason: reason.to_owned(),
-        subject: printable(subject),
-        message: sentence(message.as_ref()),
-        is_blocking: false,
-    }
+pub(super) fn warning(reason: Reason, subject: &str, message: impl AsRef<str>) -> LinkFinding {
+    finding::warning(reason, subject, sentence(message.as_ref()))
 }
 
-pub(super) fn blocker(reason: &str, subject: &str, message: impl AsRef<str>) -> LinkFinding {
-    LinkFinding {
-        is_blocking: true,
-        ..warning(reason, subject, message)
-    }
+pub(super) fn blocker(reason: Reason, subject: &str, message: impl AsRef<str>) -> LinkFinding {
+    finding::blocking(warning(reason, subject, message))
 }
 
 pub(super) fn unavailable(why: impl Display) -> LinkFinding {
-    blocker("SourceUnavailable", "source", why.to_string())
+    blocker(Reason::SourceUnavailable, "source", why.to_string())
 }
 
 /// A warning for each pattern that matches none of the source's `vhosts`.
@@ -46,18 +33,9 @@ pub(super) fn unmatched(patterns: &[String], vhosts: &Vhosts) -> Vec<LinkFinding
     let finding = |pattern: &str| {
         let advice = pattern_advice(pattern).unwrap_or_default();
         let message = format!("no virtual host of the source matches '{pattern}'. {advice}");
-        warning("NoVhost", pattern, message.trim_end())
+        warning(Reason::NoVhost, pattern, message.trim_end())
     };
     unmatched.into_iter().map(finding).collect()
-}
-
-pub(super) fn blocks(findings: &[LinkFinding]) -> bool {
-    findings.iter().any(|finding| finding.is_blocking)
-}
-
-pub(super) fn printable(text: &str) -> String {
-    let shown = |c: char| if c.is_control() { '?' } else { c };
-    text.chars().take(TEXT_CHARS_MAX).map(shown).collect()
 }
 
 /// Gives a text a capital and a full stop. The name of a field or a key at its start stays as it is.
@@ -77,21 +55,6 @@ pub(super) fn subject((vhost, queue): &QueueName) -> String {
     format!("queue '{queue}' in '{vhost}'")
 }
 
-/// Blocking findings come first, and each is listed once.
-pub(super) fn named(mut findings: Vec<LinkFinding>, listed_max: usize) -> Named<LinkFinding> {
-    fn key(of: &LinkFinding) -> (bool, &str, &str, &str) {
-        (!of.is_blocking, &of.reason, &of.subject, &of.message)
-    }
-    findings.sort_by(|a, b| key(a).cmp(&key(b)));
-    findings.dedup();
-    let count = findings.len();
-    findings.truncate(listed_max);
-    Named {
-        count,
-        first: findings,
-    }
-}
-
 /// `done` is the message without a blocking finding, and `refused` the one with it.
 pub(super) fn report(
     vhosts: &Vhosts,
@@ -99,19 +62,8 @@ pub(super) fn report(
     done: &str,
     refused: &str,
 ) -> LinkReport {
-    let is_ok = !blocks(&findings);
-    LinkReport {
-        is_ok,
-        message: sentence(if is_ok { done } else { refused }),
-        source: None,
-        members: vhosts.iter().map(|vhost| printable(vhost)).collect(),
-        findings: named(findings, REPORTED_MAX),
-    }
-}
-
-/// Such as `1 queue` or `3 queues`.
-pub(super) fn counted(count: u64, noun: &str) -> String {
-    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
+    let members = vhosts.iter().map(|vhost| printable(vhost)).collect();
+    finding::report(members, findings, &sentence(done), &sentence(refused))
 }
 
 pub(super) fn counted_vhosts(vhosts: &Vhosts) -> String {

@@ -1,15 +1,13 @@
 //! The controller's task for each link: it looks at the source, imports definitions and orders the pumps.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use api::admin::LinkMessages;
 use broker_runtime::clock::wall_ms;
-use machine::metadata::link::{Definition, Kind, Request};
+use machine::metadata::link::{Definition, Request};
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep};
-use tokio_util::task::AbortOnDropHandle;
 
 use super::finding::Vhosts;
 use super::merge::Merge;
@@ -36,59 +34,12 @@ pub(super) struct Watch {
     pub(super) source: Mutex<Option<(Definition, Arc<Source>)>>,
 }
 
-type Tasks = BTreeMap<u64, (Arc<str>, AbortOnDropHandle<()>)>;
-
 impl Links {
     pub(super) fn watch(&self, link: u64) -> Arc<Watch> {
         Arc::clone(self.watches.lock().entry(link).or_default())
     }
 
-    /// Runs one task for each link while this broker is the controller.
-    pub(super) async fn supervise(self: &Arc<Self>) {
-        let metadata = &self.parts.metadata;
-        let (mut controllers, mut images) = (metadata.controllers(), metadata.watch());
-        let (mut tasks, mut known) = (Tasks::new(), None);
-        loop {
-            let is_controller = *controllers.borrow_and_update() == Some(metadata.this_broker());
-            let links = images.borrow_and_update().links.by_name.clone();
-            let links = is_controller.then_some(links);
-            if !links
-                .as_ref()
-                .zip(known.as_ref())
-                .is_some_and(|(now, before)| now.ptr_eq(before))
-            {
-                let rabbits = links
-                    .iter()
-                    .flatten()
-                    .filter(|(_, of)| of.definition.kind == Kind::Rabbit);
-                self.replace_tasks(
-                    &mut tasks,
-                    rabbits.map(|(name, of)| (of.id, name.clone())).collect(),
-                );
-                known = links;
-            }
-            let changed = tokio::select! {
-                changed = controllers.changed() => changed,
-                changed = images.changed(), if is_controller => changed,
-            };
-            if changed.is_err() {
-                return;
-            }
-        }
-    }
-
-    fn replace_tasks(self: &Arc<Self>, tasks: &mut Tasks, wanted: BTreeMap<u64, Arc<str>>) {
-        for (_, (name, _)) in tasks.extract_if(.., |id, _| !wanted.contains_key(id)) {
-            self.parts.network.outbound.metrics().remove(&name);
-        }
-        self.watches.lock().retain(|id, _| wanted.contains_key(id));
-        for (id, name) in wanted {
-            let follow = || AbortOnDropHandle::new(tokio::spawn(Arc::clone(self).follow(id)));
-            tasks.entry(id).or_insert_with(|| (name, follow()));
-        }
-    }
-
-    async fn follow(self: Arc<Self>, id: u64) {
+    pub(super) async fn follow(self: Arc<Self>, id: u64) {
         let watch = self.watch(id);
         while let Some(of) = self.by_id(id) {
             let began = Instant::now();
@@ -162,7 +113,7 @@ impl Links {
         let orders = watch.observed.lock().orders();
         let question = Question::Work {
             link,
-            orders: orders.filter(|_| self.is_controller()),
+            orders: orders.filter(|_| self.parts.metadata.is_controller()),
             restarts_stuck,
         };
         let answers = self.parts.mesh.ask_all(&question, REPORT_TIMEOUT).await;

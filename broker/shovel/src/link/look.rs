@@ -3,11 +3,12 @@
 use std::sync::Arc;
 
 use api::admin::LinkFinding;
+use broker_link::Reason;
 use broker_runtime::clock::wall_ms;
 use futures::future::join_all;
 use machine::metadata::link::Request;
 
-use super::finding::{Found, OTHER_CLUSTER, Vhosts, blocker, subject, warning};
+use super::finding::{Found, Vhosts, blocker, subject, warning};
 use super::follow::Watch;
 use super::merge::Merge;
 use super::objects::{self, GUEST, Objects};
@@ -54,7 +55,7 @@ impl Links {
                     "the link cannot follow its source"
                 );
             }
-            if failure.reason == OTHER_CLUSTER {
+            if failure.reason == Reason::OtherCluster.name() {
                 observed
                     .queues
                     .values_mut()
@@ -99,7 +100,7 @@ impl Links {
             .filter(|now| now.link.definition == of.link.definition);
         let of = of.as_ref().ok_or_else(|| {
             blocker(
-                "Changed",
+                Reason::Changed,
                 "link",
                 "the link has changed meanwhile; try again",
             )
@@ -144,7 +145,8 @@ impl Links {
                 break;
             }
             let skipped = definitions.import(objects::document(&source, &keys)).await;
-            let skipped = skipped.map_err(|why| blocker("NotImported", "definitions", why))?;
+            let skipped =
+                skipped.map_err(|why| blocker(Reason::NotImported, "definitions", why))?;
             local = objects::of(definitions.export().await);
             merge.note(keys, (&source, &local), &skipped, wall_ms());
         }
@@ -152,7 +154,7 @@ impl Links {
         found.extend(survey::cautions(&source));
         if lacks_guest {
             let message = "a link never imports this user; create it here if applications need it";
-            found.push((None, warning("LeftOut", "user 'guest'", message)));
+            found.push((None, warning(Reason::LeftOut, "user 'guest'", message)));
         }
         Ok(found)
     }
@@ -195,7 +197,7 @@ impl Links {
 }
 
 pub(super) fn deleted() -> LinkFinding {
-    blocker("Deleted", "link", "the link is deleted")
+    blocker(Reason::Deleted, "link", "the link is deleted")
 }
 
 pub(super) fn product(document: &serde_json::Value) -> Option<String> {
@@ -218,7 +220,7 @@ pub(super) async fn listed(
         let message = format!(
             "a link moves at most {QUEUES_MAX} queues; divide the virtual hosts among several links"
         );
-        return Err(blocker("TooManyQueues", "source", message));
+        return Err(blocker(Reason::TooManyQueues, "source", message));
     }
     Ok(listed)
 }
@@ -247,7 +249,7 @@ async fn find_end(source: &Source, stream: &mut Sighting) -> Option<Found> {
         }
         Err(error) => {
             let finding = blocker(
-                "EndUnknown",
+                Reason::EndUnknown,
                 &subject(&stream.listed.key()),
                 error.to_string(),
             );

@@ -8,6 +8,7 @@
 use std::collections::BTreeMap;
 
 use api::admin::LinkFinding;
+use broker_link::Reason;
 use serde_json::{Map, Value};
 
 use super::finding::{Found, blocker, warning};
@@ -167,7 +168,7 @@ impl Merge {
                     }
                     _ => vec![absent(
                         key,
-                        MISSING,
+                        Reason::NotImported,
                         "it is not imported yet; resume the link",
                     )],
                 },
@@ -179,31 +180,28 @@ impl Merge {
     }
 }
 
-/// The reason of a finding about an object that the next import takes.
-pub(super) const MISSING: &str = "NotImported";
-
 impl Known {
     fn findings(&self, key: &Key) -> Vec<LinkFinding> {
         let left_out = |why: &String| match self.retry_at_ms {
             Some(_) => {
                 let message =
                     format!("{why}; create a replacement here, or delete it at the source");
-                absent(key, "LeftOut", &message)
+                absent(key, Reason::LeftOut, &message)
             }
-            None => warning("LeftOut", &key.subject(), why),
+            None => warning(Reason::LeftOut, &key.subject(), why),
         };
         let mut findings: Vec<LinkFinding> = self.reasons.iter().map(left_out).collect();
         if self.was_deleted_here {
             let message =
                 "it was deleted here, and is imported again; delete it at the source first";
-            findings.push(warning("ImportedAgain", &key.subject(), message));
+            findings.push(warning(Reason::ImportedAgain, &key.subject(), message));
         }
         findings
     }
 }
 
 /// Without a queue, an exchange or a binding, messages would be lost after the move.
-fn absent(key: &Key, reason: &str, message: &str) -> LinkFinding {
+fn absent(key: &Key, reason: Reason, message: &str) -> LinkFinding {
     match key.is_topology() {
         true => blocker(reason, &key.subject(), message),
         false => warning(reason, &key.subject(), message),
@@ -212,7 +210,7 @@ fn absent(key: &Key, reason: &str, message: &str) -> LinkFinding {
 
 fn other_user(key: &Key) -> LinkFinding {
     let message = "the user of this name here is not known to be the source's, so the permission is not imported; grant it here if they are the same";
-    warning("OtherUser", &key.subject(), message)
+    warning(Reason::OtherUser, &key.subject(), message)
 }
 
 fn differs(key: &Key, source: &Content, here: Option<&Content>) -> LinkFinding {
@@ -227,7 +225,7 @@ fn differs(key: &Key, source: &Content, here: Option<&Content>) -> LinkFinding {
         "it differs from the source's in {}, and stays as it is; to get the source's, delete it here",
         fields.join(", ")
     );
-    warning("Differs", &key.subject(), message)
+    warning(Reason::Differs, &key.subject(), message)
 }
 
 fn reason(key: &Key, entry: &Value) -> String {

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use api::admin::LinkFinding;
+use broker_link::Reason;
 use model::BrokerId;
 
 use super::finding::{Found, Vhosts, blocker, subject};
@@ -193,25 +194,24 @@ impl Tracked {
         let (reason, message) = match &self.pump.as_ref()?.state {
             State::Starting | State::Running => return None,
             State::Blocked => (
-                "Blocked",
+                Reason::Blocked,
                 "this cluster is short of memory or disk, or confirms slowly".to_owned(),
             ),
-            State::Refused(why) => ("Refused", format!("{why}; the messages stay at the source")),
-            State::Failed(why) if stream::is_halt(why) => (STUCK, why.clone()),
-            State::Failed(why) | State::Paused(why) => (NOT_MOVING, why.clone()),
+            State::Refused(why) => (
+                Reason::Refused,
+                format!("{why}; the messages stay at the source"),
+            ),
+            State::Failed(why) if stream::is_halt(why) => (Reason::Stuck, why.clone()),
+            State::Failed(why) | State::Paused(why) => (Reason::NotMoving, why.clone()),
             // The pump's reason ends with "then restart".
             State::Stuck(why) => (
-                STUCK,
+                Reason::Stuck,
                 format!("{why} the queue with `millrace link resync`"),
             ),
         };
         Some(blocker(reason, &subject(&self.listed.key()), message))
     }
 }
-
-/// The reason of a fault that needs a person.
-pub(super) const STUCK: &str = "Stuck";
-pub(super) const NOT_MOVING: &str = "NotMoving";
 
 #[cfg(test)]
 mod tests {

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use api::admin::{LinkFinding, LinkReport};
+use broker_link::Reason;
 use broker_runtime::clock::wall_ms;
 use machine::metadata::link::{Phase, Request};
 use tokio::time::{Instant, sleep};
@@ -197,7 +198,7 @@ impl Promotion<'_> {
             sleep(POLL_INTERVAL).await;
         }
         Err(one(blocker(
-            "NotSettled",
+            Reason::NotSettled,
             "link",
             "a broker still moves messages; try again",
         )))
@@ -236,11 +237,11 @@ impl Promotion<'_> {
         let goes_on = |vhost: &Arc<str>| of.is_promoting(vhost) && of.follows(vhost);
         if of.link.is_paused {
             Err(one(paused()))
-        } else if self.links.is_controller() && self.vhosts.iter().all(goes_on) {
+        } else if self.links.parts.metadata.is_controller() && self.vhosts.iter().all(goes_on) {
             Ok(())
         } else {
             Err(one(blocker(
-                "Changed",
+                Reason::Changed,
                 "link",
                 "the link has changed meanwhile; try again",
             )))
@@ -276,5 +277,5 @@ impl Promotion<'_> {
 }
 
 fn paused() -> LinkFinding {
-    blocker("Paused", "link", "the link is paused; resume it")
+    blocker(Reason::Paused, "link", "the link is paused; resume it")
 }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use api::admin::{LinkCredentials, LinkFinding, RabbitSource};
 use api::secret::Secret;
+use broker_link::Reason;
 use broker_outbound::{ClientTls, HttpRequest, HttpResponse, Url};
 use bytes::Bytes;
 use parking_lot::Mutex;
@@ -12,7 +13,7 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use super::finding::{OTHER_CLUSTER, blocker, printable, unavailable};
+use super::finding::{blocker, printable, unavailable};
 use super::survey::Listed;
 use super::{Definitions, Parts};
 use crate::client::{Connection, Dialer, Error, Network, Target, Uri};
@@ -129,7 +130,7 @@ impl Source {
         spec: &RabbitSource,
         credentials: &LinkCredentials,
     ) -> Result<Self, LinkFinding> {
-        let invalid = |why: String| blocker("Invalid", "link", why);
+        let invalid = |why: String| blocker(Reason::Invalid, "link", why);
         let (login, tls) = login(spec, credentials).map_err(invalid)?;
         let uri = Uri {
             user: Some(login.0.clone()),
@@ -245,7 +246,7 @@ impl Identity {
             "the link follows the cluster '{pinned}', and its address now leads to '{}'; correct the address, or run `millrace link resync` to follow that cluster",
             self.id
         );
-        Err(blocker(OTHER_CLUSTER, "source", message))
+        Err(blocker(Reason::OtherCluster, "source", message))
     }
 }
 
@@ -260,7 +261,7 @@ fn accepted(path: &str, response: HttpResponse) -> Result<Bytes, LinkFinding> {
             let message = format!(
                 "the management API refuses /api/{path}; check the username and the password, and give the user the tag administrator"
             );
-            Err(blocker("MissingRight", "source", message))
+            Err(blocker(Reason::MissingRight, "source", message))
         }
         status => Err(unavailable(format!(
             "the management API answers /api/{path} with the status {status}; check rabbitmq.management"

@@ -1,19 +1,16 @@
 //! The status of a link, from the image and the controller's observations.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use api::admin::{LinkFinding, LinkMember, LinkMessages, LinkState, LinkStatus, NAMES_MAX};
+use broker_link::Reason;
 use broker_runtime::clock::wall_ms;
 use machine::metadata::link::Phase;
 
-use super::finding::{self, NEEDS_CREDENTIALS, OTHER_CLUSTER, Vhosts, counted, subject, warning};
-use super::observed::{NOT_MOVING, Observed, STUCK, Tracked};
-use super::protocol::Question;
+use super::finding::{self, Vhosts, counted, subject, warning};
+use super::observed::{Observed, Tracked};
 use super::survey::Route;
 use super::{Linked, Links, selects};
-
-const STATUS_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The link has the first of these states that one of its members has.
 const STATES: [LinkState; 7] = [
@@ -27,26 +24,13 @@ const STATES: [LinkState; 7] = [
 ];
 
 impl Links {
-    pub(super) async fn status(&self, name: &str) -> LinkStatus {
-        let question = Question::Status { link: name.into() };
-        if let Some(controller) = self.parts.metadata.controller()
-            && let Ok(status) = (self.parts.mesh)
-                .ask_within(controller, &question, STATUS_TIMEOUT)
-                .await
-        {
-            return status;
-        }
-        let unobserved = Observed::default();
-        let of = self.by_name(name);
-        let status = of.map(|of| status(&of, &unobserved, &self.members(&of, &unobserved)));
-        LinkStatus {
-            message: "The controller does not answer, so the progress is unknown.".to_owned(),
-            ..status.unwrap_or_default()
-        }
-    }
-
     pub(super) fn status_here(&self, of: &Linked) -> LinkStatus {
-        let watch = self.watch(of.link.id);
+        let watch = self
+            .watches
+            .lock()
+            .get(&of.link.id)
+            .cloned()
+            .unwrap_or_default();
         let observed = watch.observed.lock();
         status(of, &observed, &self.members(of, &observed))
     }
@@ -130,9 +114,9 @@ fn outer_state(of: &Linked, observed: &Observed) -> Option<LinkState> {
     if of.link.is_paused {
         return Some(LinkState::Paused);
     }
-    Some(match &*observed.failure.as_ref()?.reason {
-        NEEDS_CREDENTIALS => LinkState::NeedsCredentials,
-        OTHER_CLUSTER => LinkState::Stopped,
+    Some(match &observed.failure.as_ref()?.reason {
+        reason if *reason == Reason::NeedsCredentials.name() => LinkState::NeedsCredentials,
+        reason if *reason == Reason::OtherCluster.name() => LinkState::Stopped,
         _ => LinkState::Unreachable,
     })
 }
@@ -173,11 +157,13 @@ fn member(of: &Linked, observed: &Observed, vhost: &Arc<str>) -> LinkMember {
 /// One stuck queue stops its virtual host. It is unreachable if all its pumps fail.
 fn standstill(queues: &[&Tracked]) -> Option<(LinkState, LinkFinding)> {
     let faults = || queues.iter().filter_map(|queue| queue.fault());
-    if let Some(stuck) = faults().find(|fault| fault.reason == STUCK) {
+    if let Some(stuck) = faults().find(|fault| fault.reason == Reason::Stuck.name()) {
         return Some((LinkState::Stopped, stuck));
     }
     let pumps = queues.iter().filter(|queue| queue.pump.is_some()).count();
-    let failures = faults().filter(|fault| fault.reason == NOT_MOVING).count();
+    let failures = faults()
+        .filter(|fault| fault.reason == Reason::NotMoving.name())
+        .count();
     let first = faults().next().filter(|_| failures == pumps)?;
     Some((LinkState::Unreachable, first))
 }
@@ -189,7 +175,7 @@ fn late_messages(of: &Linked, observed: &Observed) -> Vec<LinkFinding> {
             return None;
         };
         let count = queue.listed.messages.filter(|count| *count > 0 && !queue.listed.is_stream())?;
-        let reason = if *has_failed_over { "LeftAtSource" } else { "StrayWrites" };
+        let reason = if *has_failed_over { Reason::LeftAtSource } else { Reason::StrayWrites };
         let message = format!(
             "the source has {}, and the link moves nothing any more; to fetch them, create the link again",
             counted(count, "message")

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use api::admin::LinkFinding;
+use broker_link::Reason;
 use machine::ledger::Terms;
 use machine::metadata::image::{Image, Queue, QueueKind};
 use serde::{Deserialize, Deserializer};
@@ -90,24 +91,27 @@ impl Listed {
                 let message = format!(
                     "the queue of this name here {fault}, so no message moves; delete it here"
                 );
-                (Route::Blocked, Some(blocker("Conflict", &subject, message)))
+                (
+                    Route::Blocked,
+                    Some(blocker(Reason::Conflict, &subject, message)),
+                )
             }
             None if self.is_stream() => (Route::Stream, None),
             None => (Route::Queue, None),
         }
     }
 
-    fn reason_to_stay(&self) -> Option<(&'static str, &'static str)> {
+    fn reason_to_stay(&self) -> Option<(Reason, &'static str)> {
         if self.exclusive {
             let message = "only its own connection can read it, so its messages do not move; move that client when the queue is empty";
-            Some(("ExclusiveQueue", message))
+            Some((Reason::ExclusiveQueue, message))
         } else if self.auto_delete {
             let message = "the source would delete it when the link stops consuming, so it does not move; empty it there, and let its client declare it here";
-            Some(("AutoDeleteQueue", message))
+            Some((Reason::AutoDeleteQueue, message))
         } else if !matches!(&*self.kind, "" | "classic" | "quorum" | "stream") {
             let message =
                 "only classic queues, quorum queues and streams move; empty it at the source";
-            Some(("UnsupportedType", message))
+            Some((Reason::UnsupportedType, message))
         } else {
             None
         }
@@ -140,7 +144,7 @@ pub(super) fn cautions(objects: &Objects) -> Vec<Found> {
     found.collect()
 }
 
-fn caution(key: &Key, object: &Value) -> Option<(&'static str, &'static str)> {
+fn caution(key: &Key, object: &Value) -> Option<(Reason, &'static str)> {
     let has = |name: &str| {
         let places = [
             format!("/arguments/x-{name}"),
@@ -151,19 +155,19 @@ fn caution(key: &Key, object: &Value) -> Option<(&'static str, &'static str)> {
     };
     match key.kind.list {
         "exchanges" if text(object, "type") == "x-delayed-message" => Some((
-            "DelayedExchange",
+            Reason::DelayedExchange,
             "its waiting messages cannot be seen or moved; promote only after the longest delay has passed",
         )),
         _ if key.is_moving() => Some((
-            "ImportedPaused",
+            Reason::ImportedPaused,
             "it still runs at the source, so the link imports it paused; delete it there, and resume it here",
         )),
         "queues" | "policies" | "parameters" if has("expires") => Some((
-            "Expires",
+            Reason::Expires,
             "an unused queue is deleted here with its moved messages; start its consumers here first",
         )),
         "queues" | "policies" | "parameters" if has("message-ttl") => Some((
-            "TtlRestarts",
+            Reason::TtlRestarts,
             "the time to live of a moved message starts again",
         )),
         _ => None,

@@ -1,10 +1,11 @@
 //! Decides whether the source's queues are empty and unused. Pure.
 
 use api::admin::LinkFinding;
+use broker_link::Reason;
 
 use super::census::{self, Census};
 use super::finding::{Vhosts, blocker, counted, subject};
-use super::observed::{Observed, STUCK, Tracked};
+use super::observed::{Observed, Tracked};
 use super::survey::Route;
 use crate::question::QueueName;
 
@@ -13,7 +14,9 @@ pub(super) fn lasting(observed: &Observed, vhosts: &Vhosts) -> Vec<LinkFinding> 
     let passing = observed
         .within(vhosts)
         .filter_map(|(_, queue)| queue.fault());
-    let passing: Vec<LinkFinding> = passing.filter(|fault| fault.reason != STUCK).collect();
+    let passing: Vec<LinkFinding> = passing
+        .filter(|fault| fault.reason != Reason::Stuck.name())
+        .collect();
     let mut findings = observed.findings(vhosts);
     findings.retain(|finding| !passing.contains(finding));
     findings
@@ -21,7 +24,7 @@ pub(super) fn lasting(observed: &Observed, vhosts: &Vhosts) -> Vec<LinkFinding> 
 
 pub(super) fn not_caught_up(name: &QueueName, left: u64) -> LinkFinding {
     let message = format!("the source still has {}", counted(left, "message"));
-    blocker("NotCaughtUp", &subject(name), message)
+    blocker(Reason::NotCaughtUp, &subject(name), message)
 }
 
 /// Sorted by queue.
@@ -54,7 +57,7 @@ pub(super) fn left_behind(
 ) -> Option<LinkFinding> {
     if queue.listed.exclusive {
         let message = "its client is still connected to the source; move it here";
-        return Some(blocker("ExclusiveQueue", &subject(name), message));
+        return Some(blocker(Reason::ExclusiveQueue, &subject(name), message));
     }
     let ready = match queue.listed.is_stream() {
         true => queue.listed.messages?,
@@ -64,7 +67,7 @@ pub(super) fn left_behind(
         "it has {} that cannot move; consume or purge them at the source",
         counted(ready, "message")
     );
-    (ready > 0).then(|| blocker("LeftBehind", &subject(name), message))
+    (ready > 0).then(|| blocker(Reason::LeftBehind, &subject(name), message))
 }
 
 /// The findings while no pump runs, and the doubts that rest on lagging statistics.
@@ -89,7 +92,7 @@ pub(super) fn verdict(
                 "it has got {} since the drain; move its publishers here",
                 counted(written, "message")
             );
-            findings.push(blocker("SourceIsWritten", &subject(name), message));
+            findings.push(blocker(Reason::SourceIsWritten, &subject(name), message));
         }
         if let Some(count) = count {
             findings.extend(
@@ -109,7 +112,7 @@ pub(super) fn unsettled(name: &QueueName, queue: &Tracked, ready: u64) -> Option
         .zip(queue.listed.messages_unacknowledged)
     else {
         let message = "the source's management API does not tell its unacknowledged messages; check that the queue is running";
-        return Some(blocker("NoStatistics", &subject(name), message));
+        return Some(blocker(Reason::NoStatistics, &subject(name), message));
     };
     let count = if ready == 0 {
         all.max(unacknowledged)
@@ -120,5 +123,5 @@ pub(super) fn unsettled(name: &QueueName, queue: &Tracked, ready: u64) -> Option
         "the source has {} in delivery; let its clients acknowledge them, or disconnect",
         counted(count, "message")
     );
-    (count > 0).then(|| blocker("Unacknowledged", &subject(name), message))
+    (count > 0).then(|| blocker(Reason::Unacknowledged, &subject(name), message))
 }

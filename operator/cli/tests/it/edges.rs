@@ -7,7 +7,7 @@ use serde_json::Value;
 
 /// Crates of the workspace and those of the workspace they may use. A new arrow is a decision:
 /// ARCHITECTURE.md says what each one is for.
-const ARROWS: [(&str, &[&str]); 55] = [
+const ARROWS: [(&str, &[&str]); 56] = [
     ("model", &[]),
     ("kafka-wire", &[]),
     ("amqp-wire", &[]),
@@ -276,6 +276,7 @@ const ARROWS: [(&str, &[&str]); 55] = [
             "broker-coordinator",
             "broker-coordinator-machine",
             "broker-dead-letters",
+            "broker-link",
             "broker-metadata",
             "broker-net",
             "broker-outbound",
@@ -411,6 +412,17 @@ const ARROWS: [(&str, &[&str]); 55] = [
         ],
     ),
     (
+        "broker-link",
+        &[
+            "api",
+            "broker-metadata",
+            "broker-outbound",
+            "broker-peer",
+            "machine",
+            "model",
+        ],
+    ),
+    (
         "broker-mirror",
         &[
             "api",
@@ -419,6 +431,7 @@ const ARROWS: [(&str, &[&str]); 55] = [
             "broker-contract",
             "broker-coordinator",
             "broker-coordinator-machine",
+            "broker-link",
             "broker-metadata",
             "broker-outbound",
             "broker-partition",
@@ -435,6 +448,7 @@ const ARROWS: [(&str, &[&str]); 55] = [
             "amqp-wire",
             "api",
             "broker-auth",
+            "broker-link",
             "broker-metadata",
             "broker-outbound",
             "broker-peer",

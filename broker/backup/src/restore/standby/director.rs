@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use archive::Store;
+use broker_metadata::TermEnd;
 use machine::metadata::feature::Levels;
 use machine::metadata::image::Image;
 use machine::metadata::restore::standby::{Following, Order, Request, Standby};
@@ -54,20 +55,19 @@ struct Memory {
 
 /// Runs until it is dropped. It is idle while another broker is the controller.
 pub(super) async fn run(restores: &Restores, settings: &Settings, store: &Store) {
-    let (this, mut controllers) = (Some(restores.this()), restores.0.metadata.controllers());
-    while controllers.wait_for(|id| *id == this).await.is_ok() {
+    let term = || async {
         let director = Director {
             restores,
             settings,
             store,
             looks: Mutex::default(),
         };
-        let deposed = async { drop(controllers.wait_for(|id| *id != this).await) };
         tokio::select! {
             () = Box::pin(director.watch_store()) => {}
             () = Box::pin(director.steer()) => {}
-            () = deposed => {}
         }
+    };
+    while restores.0.metadata.while_controller(term()).await == TermEnd::Deposed {
         restores.0.reporter.edit(|report| report.problem = None);
     }
 }

@@ -39,7 +39,7 @@ pub(super) async fn stored(
     image.admits(&Command::Link(Request::Move(Vec::new())))?;
     let validate = |credentials: Option<&LinkCredentials>| {
         let checked = links.of(kind).validate(&spec, credentials);
-        checked.map_err(|message| Failure::invalid("spec", message))
+        checked.map_err(|invalid| Failure::invalid("spec", invalid.0))
     };
     let known = image.links.by_name.get(name).map(|known| &**known);
     let sealed = match credentials {
@@ -84,7 +84,7 @@ pub(super) async fn to_check(
         },
     };
     let checked = links.of(kind).validate(&request.spec, Some(&credentials));
-    checked.map_err(|message| Failure::invalid("spec", message))?;
+    checked.map_err(|invalid| Failure::invalid("spec", invalid.0))?;
     Ok((kind, credentials))
 }
 

@@ -5,6 +5,7 @@ use api::admin::{
     RabbitSource,
 };
 use api::secret::Secret;
+use broker_link::{Action, ControllerUnavailable, InvalidSpec, LinkKind};
 use broker_outbound::Outbound;
 use machine::metadata::link::{self, Link, NewMirror};
 
@@ -25,9 +26,9 @@ impl Echo {
 }
 
 impl LinkKind for Echo {
-    fn validate(&self, _: &LinkSpec, given: Option<&LinkCredentials>) -> Result<(), String> {
+    fn validate(&self, _: &LinkSpec, given: Option<&LinkCredentials>) -> Result<(), InvalidSpec> {
         match given.is_some_and(|given| given.keys().any(|key| key != "password")) {
-            true => Err("unknown key".to_owned()),
+            true => Err(InvalidSpec("unknown key".to_owned())),
             false => Ok(()),
         }
     }
@@ -48,10 +49,10 @@ impl LinkKind for Echo {
 
     fn act<'a>(
         &'a self,
-        action: LinkAction,
+        action: Action,
         _: &'a str,
         _: &'a LinkSelection,
-    ) -> BoxFuture<'a, Result<LinkReport, String>> {
+    ) -> BoxFuture<'a, Result<LinkReport, ControllerUnavailable>> {
         Box::pin(std::future::ready(Ok(self.report(&format!("{action:?}")))))
     }
 }
