@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import shutil
 import time
 
@@ -230,7 +231,8 @@ class Tiered(Case):
         opened = {folder: os.open(folder, os.O_RDONLY) for folders in laid_out.values() for folder in folders}
         for descriptor in opened.values():
             self.addCleanup(os.close, descriptor)
-        copier = until("another copy", lambda: next((of for of in working if "copied again" in of.log.read_text()), None))
+        # A broker that looks between the two timelines finds none.
+        copier = until("another copy", lambda: next((of for of in working if re.search("copied again|has no timeline", of.log.read_text())), None))
         until("copied slabs", has_slabs)
         self.assertEqual([os.path.samestat(folder.stat(), os.fstat(opened[folder])) for folder in laid_out[copier]], [True] * 3)
 

@@ -19,7 +19,8 @@ QUICK_SWEEPS = {"millrace.backup.interval.ms": 100, "millrace.backup.deletion.gr
 
 def await_sweep(store):
     """The sweep that deletes an orphan has also seen the slabs in the metadata."""
-    orphan = store.files("objects")[0].with_name(f"{1:013}-{uuid.uuid4().hex}")
+    # The oldest object may be a probe of the store, which lies in no timeline.
+    orphan = store.files("objects")[-1].with_name(f"{1:013}-{uuid.uuid4().hex}")
     orphan.write_text("an upload that no manifest has named")
     until("the deletion of the orphan", lambda: not orphan.exists())
 
