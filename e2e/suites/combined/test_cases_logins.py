@@ -69,7 +69,7 @@ class Certificates(Audited):
         self.certificate("c", "ca", P521)
         for name, cause in ("a", "v3|version"), ("b", "4,?096"), ("c", "P-384"):
             with self.subTest(cause):
-                with self.assertRaisesRegex(AssertionError, "the broker has ended") as ended:
+                with self.assertRaisesRegex(AssertionError, "broker 0 has ended") as ended:
                     self.start(self.tls(name))
                 self.assertNotIn("does not fit", str(ended.exception))
                 self.assertRegex(str(ended.exception), cause)
