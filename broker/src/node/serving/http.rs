@@ -1,0 +1,71 @@
+//! Starts the management API, the schema registry and the console.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use broker_management as management;
+use broker_stats::Survey;
+use broker_vhost as vhost;
+use machine::metadata::image::Listener;
+use tokio::time::Instant;
+
+use super::{Starting, Storage};
+
+impl Starting {
+    /// It has no listener before [`Self::http_apis`].
+    pub(super) fn management(&self, storage: &Storage, amqp: Arc<vhost::Front>) -> management::Api {
+        let survey = management::Parts {
+            mesh: self.parts.mesh.clone(),
+            queues: storage.queues.clone(),
+            figures: storage.queue_metrics.clone(),
+            connections: amqp.metrics.clone(),
+            dir: self.parts.data_dir.path().to_owned(),
+            began: Instant::now(),
+        };
+        let survey = management::Survey::with_listeners(survey, self.plugin_listeners.clone());
+        management::Api::new(amqp, survey)
+    }
+
+    pub(super) fn http_apis(
+        &mut self,
+        storage: &Storage,
+        management: management::Api,
+        survey: &Survey,
+    ) {
+        let (parts, config) = (&self.parts, &self.parts.config);
+        if let Some(file) = config.setting("millrace.definitions.file") {
+            let (api, file) = (management.clone(), PathBuf::from(file));
+            tokio::spawn(async move {
+                management::definition::load(api, &file).await;
+            });
+        }
+        let registry = broker_registry::Api::new(
+            parts.metadata.clone(),
+            self.security.clone(),
+            self.schema_limits(),
+            storage.queues.clone(),
+        );
+        let console = broker_console::router(broker_console::Parts {
+            config: Arc::clone(&self.base),
+            metadata: parts.metadata.clone(),
+            security: self.security.clone(),
+            survey: survey.clone(),
+            admin: parts.opening.unguarded(),
+            management: management.router(),
+            registry: registry.router(),
+            manifests: config.manifests.clone(),
+            stop: parts.stop.clone(),
+        });
+        self.fronts.spawn(self.gate.before(management::serve(
+            self.sockets.take(Listener::Management, &parts.listeners),
+            management.with_console(console),
+            management::Config::of(config),
+            parts.stop.clone(),
+        )));
+        self.fronts.spawn(broker_registry::serve(
+            self.sockets.take(Listener::Registry, &parts.listeners),
+            registry,
+            parts.stop.clone(),
+        ));
+    }
+}
