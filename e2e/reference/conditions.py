@@ -31,7 +31,7 @@ MODULES = {
 }
 # The head of the page describes these conditions.
 SUMMARIES = {"Reconciling", "Stalled"}
-WRITES_NO_STATUS = r"local|metrics|cluster/build"
+WRITES_NO_STATUS = r"metrics|cluster/build"
 WORD = r'"([A-Z][a-z][A-Za-z0-9]*)"'
 CONSTANT = re.compile(rf"const (\w+): &str =\s*{WORD};")
 COMMENT_EVENT_OR_LOG = re.compile(rf"^\s*//.*|(Note::(normal|warning)\(|\bstep =)\s*{WORD}", re.MULTILINE)

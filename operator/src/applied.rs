@@ -24,7 +24,7 @@ static SCHEMAS: LazyLock<BTreeMap<String, Value>> = LazyLock::new(|| {
 });
 
 /// A manifest that is too large loses its spec. The rest still shows that a manifest owns the object.
-pub(crate) fn of_written(resource: &Value) -> String {
+pub fn of_written(resource: &Value) -> String {
     let metadata = &resource["metadata"];
     let mut head = json!({
         "apiVersion": resource["apiVersion"],

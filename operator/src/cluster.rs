@@ -34,7 +34,7 @@ mod external;
 mod fallback;
 mod fault_names;
 mod level;
-pub(crate) mod link_config;
+pub mod link_config;
 mod listeners;
 mod live_config;
 mod loss;
@@ -48,7 +48,7 @@ mod pod_check;
 mod pod_template;
 mod pods;
 mod probe;
-pub(crate) mod proxy;
+pub mod proxy;
 mod quorum;
 mod rebalance;
 mod rebuild;
@@ -67,7 +67,7 @@ mod spread;
 mod standby;
 mod stop;
 mod storage;
-pub(crate) mod store_config;
+pub mod store_config;
 mod store_guard;
 mod store_record;
 mod tiering;
@@ -76,7 +76,7 @@ mod unconfined;
 mod upgrade;
 mod validated;
 mod view;
-pub(crate) mod volumes;
+pub mod volumes;
 
 use deployed::Deployed;
 use pass::{Pass, SOON};
@@ -86,8 +86,7 @@ pub use build::RESTART;
 pub use certificates::credentials::for_plugin as issue_plugin_credentials;
 pub(crate) use certificates::credentials::load as load_credentials;
 pub use pod_template::check as check_pod_template;
-pub use validated::check_cluster_name;
-pub(crate) use validated::{check_access, check_name, check_resources};
+pub use validated::{check_access, check_cluster_name, check_name, check_resources};
 
 pub(crate) struct Brokers {
     desk: Desk,

@@ -168,6 +168,17 @@ pub(crate) trait Declared: Kind + Footprint {
     }
 }
 
+/// A resource whose object in the brokers has an ownership record.
+pub trait Ownable: kube::Resource {
+    fn ownership_key(&self) -> Owned;
+}
+
+impl<K: Declared> Ownable for K {
+    fn ownership_key(&self) -> Owned {
+        self.owned()
+    }
+}
+
 /// The part of [`Declared`] that Topic, Queue and Exchange read from fields of the same names.
 macro_rules! managed_by_its_fields {
     (default adoption: $adoption:ident) => {

@@ -136,9 +136,7 @@ impl<T> Doing<T> for Result<T, api::client::Error> {
 }
 
 /// `None` for what is not there.
-pub(crate) fn found<T>(
-    answer: Result<T, api::client::Error>,
-) -> Result<Option<T>, api::client::Error> {
+pub fn found<T>(answer: Result<T, api::client::Error>) -> Result<Option<T>, api::client::Error> {
     match answer {
         Ok(object) => Ok(Some(object)),
         Err(e) if e.is_not_found() => Ok(None),

@@ -1,6 +1,6 @@
 //! The controller: watches the resources of `millrace.dev` and makes the brokers, and the Kubernetes
-//! objects they run in, what the resources ask for. [`local`] runs the same plans over child
-//! processes.
+//! objects they run in, what the resources ask for. The crate `operator-local` runs the same plans
+//! over child processes.
 //!
 //! A reconcile reads as a sentence: look, plan (pure: [`plan`], [`roller`]), take steps, write the
 //! status if it differs. Everything is decided from a fresh look, so a crash at any point is mended
@@ -10,9 +10,13 @@
 pub mod args;
 pub mod await_rack;
 pub mod cluster;
-pub mod local;
+pub mod pki;
 pub mod plan;
+pub mod queue;
 pub mod roller;
+pub mod tenancy;
+pub mod topic;
+pub mod user;
 
 mod action;
 mod applied;
@@ -30,8 +34,6 @@ mod lease;
 mod link;
 mod metrics;
 mod parsed;
-mod pki;
-mod queue;
 mod registry;
 mod release;
 mod restore;
@@ -40,13 +42,12 @@ mod scope;
 mod served;
 mod status;
 mod telemetry;
-mod tenancy;
-mod topic;
-mod user;
 mod watch;
 
-pub use declared::is_paused;
+pub use applied::of_written as applied_manifest;
+pub use declared::{Ownable, is_paused};
 pub use directory::{is_broker_of, is_ready};
+pub use error::found;
 pub use parsed::Parsed;
 pub use run::run;
 pub use user::entries::key as credential_key;

@@ -16,7 +16,7 @@ mod certificate;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use certificate::{Certificate, certificates_only};
+pub use certificate::{Certificate, certificates_only};
 
 /// A certificate is valid from this long before it was made, for clocks that are behind.
 const BACKDATED_SECONDS: i64 = 3_600;
@@ -26,7 +26,7 @@ const TIME_MAX: i64 = 253_402_300_799;
 const CA_NAME_CHARS_MAX: usize = 55;
 
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum Error {
+pub enum Error {
     #[error("the text has no valid PEM certificate")]
     Certificate,
     #[error("the text has no unencrypted PKCS #8 private key (BEGIN PRIVATE KEY)")]
@@ -51,16 +51,16 @@ impl From<rcgen::Error> for Error {
 
 /// A certificate with its private key.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Identity {
+pub struct Identity {
     /// PEM.
-    pub(crate) certificate: String,
+    pub certificate: String,
     /// PEM.
-    pub(crate) key: Secret,
+    pub key: Secret,
 }
 
 impl Identity {
     /// Reads the form of [`Self::keystore`].
-    pub(crate) fn from_keystore(pem: &str) -> Self {
+    pub fn from_keystore(pem: &str) -> Self {
         let key = pem.split("-----BEGIN CERTIFICATE").next();
         Self {
             certificate: certificates_only(pem),
@@ -78,7 +78,7 @@ impl Identity {
     }
 
     /// The key and then the certificate: the form of Kafka's PEM keystore.
-    pub(crate) fn keystore(&self) -> Secret {
+    pub fn keystore(&self) -> Secret {
         let key = self.key.expose().trim_end();
         Secret::new(format!("{key}\n{}", self.certificate))
     }
@@ -90,13 +90,13 @@ impl Identity {
 
 /// The contents of a certificate that is to be issued.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Leaf {
-    pub(crate) common_name: String,
+pub struct Leaf {
+    pub common_name: String,
     /// DNS names and IP addresses.
-    pub(crate) hosts: Vec<String>,
-    pub(crate) uris: Vec<String>,
-    pub(crate) is_server: bool,
-    pub(crate) is_client: bool,
+    pub hosts: Vec<String>,
+    pub uris: Vec<String>,
+    pub is_server: bool,
+    pub is_client: bool,
 }
 
 impl Leaf {
@@ -132,14 +132,14 @@ impl Leaf {
 
 /// A CA with its private key.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Authority {
+pub struct Authority {
     identity: Identity,
     certificate: Certificate,
 }
 
 impl Authority {
     /// A new root CA. Its name ends in a hash of its key, so that the CAs of a rotation have different names.
-    pub(crate) fn generate(name: &str, now: i64, validity: Duration) -> Result<Self, Error> {
+    pub fn generate(name: &str, now: i64, validity: Duration) -> Result<Self, Error> {
         let key = KeyPair::generate()?;
         let name: String = name.chars().take(CA_NAME_CHARS_MAX).collect();
         let name = format!("{name} {:.8}", sha256_hex(key.der_bytes()));
@@ -153,7 +153,7 @@ impl Authority {
     }
 
     /// Takes the first certificate of the PEM text as the CA.
-    pub(crate) fn load(identity: Identity) -> Result<Self, Error> {
+    pub fn load(identity: Identity) -> Result<Self, Error> {
         let certificate = identity.inspect()?;
         if !certificate.is_authority {
             return Err(Error::NotAuthority);
@@ -164,21 +164,16 @@ impl Authority {
         })
     }
 
-    pub(crate) fn identity(&self) -> &Identity {
+    pub fn identity(&self) -> &Identity {
         &self.identity
     }
 
-    pub(crate) fn certificate(&self) -> &Certificate {
+    pub fn certificate(&self) -> &Certificate {
         &self.certificate
     }
 
     /// A new key and its certificate, which ends no later than the CA's own.
-    pub(crate) fn issue(
-        &self,
-        leaf: &Leaf,
-        now: i64,
-        validity: Duration,
-    ) -> Result<Identity, Error> {
+    pub fn issue(&self, leaf: &Leaf, now: i64, validity: Duration) -> Result<Identity, Error> {
         if self.certificate.not_after <= now {
             return Err(Error::AuthorityExpired);
         }
@@ -207,7 +202,7 @@ impl Authority {
     /// Whether `held` can stay in use: it is this CA's certificate for `leaf`, and is not due for renewal.
     ///
     /// A certificate that ends with the CA is kept, since a new one would end at the same time.
-    pub(crate) fn is_current(&self, held: &Identity, leaf: &Leaf, now: i64) -> bool {
+    pub fn is_current(&self, held: &Identity, leaf: &Leaf, now: i64) -> bool {
         held.inspect().is_ok_and(|held| {
             let can_be_extended = held.not_after < self.certificate.not_after;
             let keep_until = if can_be_extended {

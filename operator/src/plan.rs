@@ -82,7 +82,7 @@ pub(crate) fn is_refusal(error: &client::Error) -> bool {
 }
 
 /// The API has no error code for a feature level that is too low.
-pub(crate) fn needs_level(error: &client::Error) -> bool {
+pub fn needs_level(error: &client::Error) -> bool {
     let signs = [
         "level 9",
         "feature level ",

@@ -20,7 +20,7 @@ use crate::plan::queue::{alteration, declaration, effective, type_advice};
 use crate::tenancy::quota::Demand;
 use crate::tenancy::{Effect, Footprint, Name, Use, revocation};
 
-pub(crate) mod alter;
+pub mod alter;
 mod health;
 
 /// Depths change without the metadata changing.

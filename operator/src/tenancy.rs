@@ -15,11 +15,11 @@ pub(crate) mod revocation;
 mod tests;
 mod user;
 
-pub(crate) use footprint::Footprint;
+pub use footprint::Footprint;
 
 /// A name in the brokers.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Name {
+pub enum Name {
     Topic(String),
     /// The topic that a stream creates in its own virtual host, and deletes with itself.
     StreamTopic(String),
@@ -41,7 +41,7 @@ pub(crate) enum Name {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Effect {
+pub enum Effect {
     /// The resource's own object. The rules of ownership decide between rivals.
     Declares,
     /// The resource configures, restricts or deletes another object.
@@ -54,11 +54,11 @@ pub(crate) enum Effect {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Use {
+pub struct Use {
     /// Path below `spec`.
     pub(crate) field: &'static str,
-    pub(crate) name: Name,
-    pub(crate) effect: Effect,
+    pub name: Name,
+    pub effect: Effect,
 }
 
 impl Name {
@@ -79,7 +79,7 @@ impl Name {
     }
 
     /// The key of its ownership record, if a resource can own it.
-    pub(crate) fn owned(&self) -> Option<Owned> {
+    pub fn owned(&self) -> Option<Owned> {
         let (kind, vhost, name) = match self {
             Self::Topic(name) | Self::StreamTopic(name) => (OwnedKind::Topic, "", name),
             Self::Group(name) => (OwnedKind::Group, "", name),
@@ -130,7 +130,7 @@ pub(crate) fn has_prefix(name: &str, prefixes: &[String]) -> bool {
 }
 
 /// Judges one use by a resource of `namespace`.
-pub(crate) fn check(cluster: &BrokerCluster, namespace: &str, one: &Use) -> Result<(), Refusal> {
+pub fn check(cluster: &BrokerCluster, namespace: &str, one: &Use) -> Result<(), Refusal> {
     let (name, own) = (&one.name, cluster.tenant(namespace));
     if cluster.trusts_namespace(namespace) || own.is_some_and(|own| name.is_within(own)) {
         return Ok(());
@@ -163,7 +163,7 @@ pub(crate) fn check(cluster: &BrokerCluster, namespace: &str, one: &Use) -> Resu
 }
 
 /// The refusal of a change to an object that a resource of the namespace `owner` manages.
-pub(crate) fn foreign(cluster: &BrokerCluster, namespace: &str, one: &Use, owner: &str) -> Refusal {
+pub fn foreign(cluster: &BrokerCluster, namespace: &str, one: &Use, owner: &str) -> Refusal {
     Refusal {
         field: one.field,
         reason: "OwnedByOtherNamespace",

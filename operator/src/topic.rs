@@ -18,7 +18,7 @@ use crate::plan::topic::{Plan, plan, untiered};
 use crate::tenancy::quota::{self, Demand};
 use crate::tenancy::{Effect, Name, Use};
 
-pub(crate) mod alter;
+pub mod alter;
 mod report;
 
 pub(crate) struct Seen {

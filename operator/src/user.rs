@@ -25,14 +25,14 @@ use crate::plan::{Facts, NEEDS_LEVEL, Refusal};
 use crate::tenancy::quota::Demand;
 use crate::tenancy::revocation;
 
-pub(crate) mod change;
-pub(crate) mod credentials;
-pub(crate) mod entries;
+pub mod change;
+pub mod credentials;
+pub mod entries;
 mod intent;
 mod report;
 mod secret;
 mod sources;
-pub(crate) mod tenancy;
+pub mod tenancy;
 #[cfg(test)]
 pub(crate) mod testing;
 #[cfg(test)]
@@ -40,12 +40,12 @@ mod tests;
 
 use change::Change;
 use intent::Intent;
-pub(crate) use report::summary;
-pub(crate) use sources::no_certificates;
+pub use report::summary;
+pub use sources::no_certificates;
 use sources::{Failure, Obstacle};
 
 /// The feature level from which brokers store users with their ACLs.
-pub(crate) const LEVEL: i16 = 9;
+pub const LEVEL: i16 = 9;
 
 pub(crate) struct Seen {
     user: Option<admin::User>,

@@ -7,8 +7,8 @@ use std::path::PathBuf;
 use api::admin::{ErrorCode, UserSpec, level_warning};
 use api::config::tiering::{ENABLE, NO_STORE, SYSTEM_ENABLE};
 use broker::admin::DryRun;
-use operator::local::manifest::{Document, Located, Manifests, Problem, Sources};
 use operator::plan;
+use operator_local::manifest::{Document, Located, Manifests, Problem, Sources};
 
 /// The largest replication factor that a manifest may state. `Manifests::fit` judges by the real number of brokers.
 pub(crate) const BROKERS: u16 = 15;

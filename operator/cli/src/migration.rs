@@ -4,7 +4,7 @@ use anyhow::{Result, ensure};
 use api::admin::{Binding, ErrorBody, ExchangeSpec, QueueSpec, TopicSpec};
 use broker::admin::DryRun;
 use broker::queue::stream;
-use operator::local::manifest::Manifests;
+use operator_local::manifest::Manifests;
 use operator_migrate::{self as migrate, Output};
 
 use crate::manifests::BROKERS;

@@ -188,13 +188,13 @@ impl std::error::Error for Lines {}
 
 /// An error and its causes on one line. Problems of manifests and of the broker's configuration keep their lines.
 pub(crate) fn sentence(error: &anyhow::Error) -> String {
-    let manifest = |e: &operator::local::manifest::Error| {
-        matches!(e, operator::local::manifest::Error::Invalid(_))
+    let manifest = |e: &operator_local::manifest::Error| {
+        matches!(e, operator_local::manifest::Error::Invalid(_))
     };
     let direct = error.downcast_ref().is_some_and(manifest);
     let in_local = matches!(
         error.downcast_ref(),
-        Some(operator::local::Error::Manifests(e)) if manifest(e)
+        Some(operator_local::Error::Manifests(e)) if manifest(e)
     );
     if direct || in_local {
         return escape::lines(&error.to_string());

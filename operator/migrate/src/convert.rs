@@ -10,7 +10,7 @@ use crds::deletion::DeletionPolicy;
 
 use super::assembly::assemble;
 use super::{Brokers, Output, Remark, Severity};
-use operator::local::manifest::{self, Document, Problem, Sources, raw};
+use operator_local::manifest::{self, Document, Problem, Sources, raw};
 
 mod access;
 mod collected;

@@ -11,8 +11,8 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use super::{Brokers, export, yaml};
-use operator::local::manifest::{self, Manifests, Problem};
 use operator::plan;
+use operator_local::manifest::{self, Manifests, Problem};
 
 mod binding;
 mod setting;

@@ -10,8 +10,8 @@ use serde_json::Value;
 
 use super::draft::{Kind, Object};
 use super::yaml;
-use operator::local::manifest::raw;
 use operator::plan;
+use operator_local::manifest::raw;
 
 /// Keeps the compiled schema of each kind.
 #[derive(Default)]

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::rc::Rc;
 
-use operator::local::manifest::{Document, Place, Problem};
+use operator_local::manifest::{Document, Place, Problem};
 
 /// Each remark about an object copies its subject. A valid object has a shorter one.
 const SUBJECT_BYTES_MAX: usize = 1100;

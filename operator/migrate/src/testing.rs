@@ -6,7 +6,7 @@ use api::admin::{Binding, ErrorBody, ErrorCode, ExchangeSpec, QueueSpec, TopicSp
 use serde_json::Value;
 
 use super::{Brokers, DryRun, Output};
-use operator::local::manifest::raw;
+use operator_local::manifest::raw;
 
 /// Refuses the name and the routing key `refused`.
 pub(super) struct Lenient;

@@ -5,7 +5,7 @@ use crds::broker_cluster::BrokerClusterSpec;
 
 use crate::plan::Refusal;
 
-pub(crate) fn property(spec: &BrokerClusterSpec) -> Option<(String, String)> {
+pub fn property(spec: &BrokerClusterSpec) -> Option<(String, String)> {
     let links = spec.links.as_ref().filter(|of| !of.allow.is_empty())?;
     Some((KEY.to_owned(), links.allow.join(",")))
 }

@@ -26,7 +26,7 @@ pub(crate) fn protocol(plugin: Plugin) -> Protocol {
     }
 }
 
-pub(crate) fn of(served: Protocol) -> Option<Plugin> {
+pub fn of(served: Protocol) -> Option<Plugin> {
     let mut all = Plugin::ALL.into_iter();
     all.find(|plugin| protocol(*plugin) == served)
 }
@@ -58,7 +58,7 @@ pub(super) fn plain_port(spec: &BrokerClusterSpec, plugin: Plugin) -> Option<i32
 }
 
 /// The key in a user's Secret, and the address as client libraries take it.
-pub(crate) fn uri_entry(plugin: Plugin, has_tls: bool, address: &str) -> (String, String) {
+pub fn uri_entry(plugin: Plugin, has_tls: bool, address: &str) -> (String, String) {
     let uri = match (plugin, has_tls) {
         (Plugin::Mqtt, false) => format!("mqtt://{address}"),
         (Plugin::Mqtt, true) => format!("mqtts://{address}"),
@@ -74,7 +74,7 @@ pub(super) const MQTT_CERTIFICATE_LOGIN: &str = "millrace.mqtt.certificate.login
 pub(super) const STOMP_CERTIFICATE_LOGIN: &str = "millrace.stomp.certificate.login";
 
 /// The brokers' key that lets a client of this listener log in by its certificate.
-pub(crate) fn certificate_login(plugin: Plugin) -> &'static str {
+pub fn certificate_login(plugin: Plugin) -> &'static str {
     match plugin {
         Plugin::Mqtt | Plugin::WebMqtt => MQTT_CERTIFICATE_LOGIN,
         Plugin::Stomp | Plugin::WebStomp => STOMP_CERTIFICATE_LOGIN,

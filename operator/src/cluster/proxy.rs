@@ -7,11 +7,11 @@ use crds::broker_cluster::BrokerClusterSpec;
 use super::listeners;
 use crate::plan::Refusal;
 
-pub(crate) const LISTENERS: &str = "millrace.proxy.listeners";
-pub(crate) const SOURCES: &str = "millrace.proxy.sources";
+pub const LISTENERS: &str = "millrace.proxy.listeners";
+pub const SOURCES: &str = "millrace.proxy.sources";
 
 /// The names in [`LISTENERS`], in upper case.
-pub(crate) fn listener_names(spec: &BrokerClusterSpec) -> Vec<String> {
+pub fn listener_names(spec: &BrokerClusterSpec) -> Vec<String> {
     let names = items(spec, LISTENERS);
     names.iter().map(|name| name.to_ascii_uppercase()).collect()
 }

@@ -28,10 +28,10 @@ const ANONYMOUS_USER: &str = "millrace.amqp.anonymous.login.user";
 const TOKEN_FILE: &str = "millrace.delegation.token.secret.file";
 
 /// PEER and ADMIN have their own TLS settings, so that a setting for clients cannot cut the brokers off.
-pub(crate) const INTERNAL_SUITES: &str = "TLS_AES_128_GCM_SHA256,TLS_AES_256_GCM_SHA384";
+pub const INTERNAL_SUITES: &str = "TLS_AES_128_GCM_SHA256,TLS_AES_256_GCM_SHA384";
 
 /// The operator's value for these is a default, which `spec.config` replaces.
-pub(crate) const DEFAULTS: [&str; 4] = [
+pub const DEFAULTS: [&str; 4] = [
     AUDIT_LOG,
     MAPPING_RULES,
     MQTT_CERTIFICATE_LOGIN,
@@ -102,7 +102,7 @@ pub(super) fn of(spec: &BrokerClusterSpec) -> Properties {
 }
 
 /// The keys that do not depend on listeners. Local mode shares them. The last two arguments are paths.
-pub(crate) fn logins_and_acls(security: &Security, jwks_ca: &str, token_key: &str) -> Properties {
+pub fn logins_and_acls(security: &Security, jwks_ca: &str, token_key: &str) -> Properties {
     let mut keys = Keys::default();
     keys.logins(security, jwks_ca, token_key);
     keys.acls(security);
@@ -110,7 +110,7 @@ pub(crate) fn logins_and_acls(security: &Security, jwks_ca: &str, token_key: &st
 }
 
 /// The keys for scopes, groups and the console's login. `client_secret` is a path.
-pub(crate) fn token_claims(security: &Security, client_secret: &str) -> Properties {
+pub fn token_claims(security: &Security, client_secret: &str) -> Properties {
     let mut keys = Keys::default();
     if let Some(oauth) = &security.oauth {
         keys.grants(oauth);

@@ -14,9 +14,8 @@ mod tests;
 /// In a pod, each Secret is a folder in here.
 pub(crate) const DIRECTORY: &str = "/etc/object-store";
 /// For the keys and the CA of each [`Purpose`].
-pub(crate) const FOLDERS: [[&str; 2]; 2] =
-    [["store-keys", "store-ca"], ["restore-keys", "restore-ca"]];
-pub(crate) const FOLDER_SCHEME: &str = "file://";
+pub const FOLDERS: [[&str; 2]; 2] = [["store-keys", "store-ca"], ["restore-keys", "restore-ca"]];
+pub const FOLDER_SCHEME: &str = "file://";
 
 const BACKUP: &str = "millrace.backup.";
 /// Keys of the backup that have no field.
@@ -27,21 +26,21 @@ const TUNING: [&str; 2] = [
 
 /// What a cluster uses a store for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Purpose {
+pub enum Purpose {
     Own,
     Restore,
 }
 
 /// A Secret that the brokers read as a folder.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct SecretFolder {
+pub struct SecretFolder {
     /// Of the folder and of its volume.
-    pub(crate) name: &'static str,
-    pub(crate) secret: String,
+    pub name: &'static str,
+    pub secret: String,
     /// The field that names the Secret, with `spec.`.
-    pub(crate) field: String,
+    pub field: String,
     /// Only `ca.crt` is read.
-    pub(crate) is_ca: bool,
+    pub is_ca: bool,
 }
 
 impl Purpose {
@@ -93,7 +92,7 @@ pub(crate) fn stores(spec: &BrokerClusterSpec) -> Vec<(Purpose, &ObjectStore)> {
     own.chain(read).collect()
 }
 
-pub(crate) fn secret_folders(spec: &BrokerClusterSpec) -> Vec<SecretFolder> {
+pub fn secret_folders(spec: &BrokerClusterSpec) -> Vec<SecretFolder> {
     let mut folders = Vec::new();
     for (purpose, store) in stores(spec) {
         let secrets = [store.secret_name.clone(), store.ca_secret_name.clone()];
@@ -110,7 +109,7 @@ pub(super) fn has_workload_identity(spec: &BrokerClusterSpec) -> bool {
 /// `directory` holds the [`secret_folders`]. `url` gives a store's URL as the brokers take it.
 ///
 /// No key depends on the number of brokers, so scaling restarts none. A restore waits for `millrace.cluster.brokers`.
-pub(crate) fn properties(
+pub fn properties(
     spec: &BrokerClusterSpec,
     directory: &str,
     url: impl Fn(&str) -> String,
@@ -229,7 +228,7 @@ pub(super) fn check(spec: &BrokerClusterSpec) -> Result<(), Refusal> {
 }
 
 /// One refusal for each store that is a folder. Pods share none.
-pub(crate) fn folder_refusals(spec: &BrokerClusterSpec) -> Vec<Refusal> {
+pub fn folder_refusals(spec: &BrokerClusterSpec) -> Vec<Refusal> {
     let mut stores = stores(spec);
     stores.retain(|(_, store)| store.url.starts_with(FOLDER_SCHEME));
     let refusal = |purpose: Purpose| Refusal {

@@ -171,7 +171,7 @@ pub(super) fn validate(
 
 /// # Errors
 /// The listeners, `security`, the stores and their keys in `config` do not fit together.
-pub(crate) fn check_access(spec: &BrokerClusterSpec) -> Result<(), Refusal> {
+pub fn check_access(spec: &BrokerClusterSpec) -> Result<(), Refusal> {
     listeners::check(spec)?;
     external::check(spec)?;
     store_config::check(spec)?;
@@ -182,7 +182,7 @@ pub(crate) fn check_access(spec: &BrokerClusterSpec) -> Result<(), Refusal> {
 
 /// # Errors
 /// The objects made for a cluster of this name could not be named after it.
-pub(crate) fn check_name(name: &str) -> Result<(), Refusal> {
+pub fn check_name(name: &str) -> Result<(), Refusal> {
     if !name.starts_with(|c: char| c.is_ascii_lowercase()) || name.contains('.') {
         return Err(Refusal {
             field: "name",
@@ -212,7 +212,7 @@ pub fn check_cluster_name(name: &str) -> Result<(), String> {
 }
 
 /// The API server answers a malformed quantity in an apply with an internal error that names no field.
-pub(crate) fn check_resources(resources: &Resources) -> Result<(), Refusal> {
+pub fn check_resources(resources: &Resources) -> Result<(), Refusal> {
     for (list, amounts) in [
         ("requests", &resources.requests),
         ("limits", &resources.limits),

@@ -69,7 +69,7 @@ pub(super) fn warnings(cluster: &Cluster, claims: &[PersistentVolumeClaim]) -> V
     warnings
 }
 
-pub(crate) fn too_small(size: &Bytes) -> Option<String> {
+pub fn too_small(size: &Bytes) -> Option<String> {
     (size.get() < SIZE_MIN_MIB << 20).then(|| {
         format!("spec.storage.size is {size}, and a broker needs at least {SIZE_MIN_MIB}Mi to accept records")
     })

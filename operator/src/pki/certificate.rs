@@ -9,7 +9,7 @@ use x509_parser::pem::Pem;
 use super::{BACKDATED_SECONDS, Error, Leaf, sha256_hex};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Certificate {
+pub struct Certificate {
     /// The distinguished name.
     pub(crate) subject: String,
     /// The distinguished name of the CA.
@@ -28,7 +28,7 @@ pub(crate) struct Certificate {
 
 impl Certificate {
     /// The first certificate of the text.
-    pub(crate) fn parse(pem: &str) -> Result<Self, Error> {
+    pub fn parse(pem: &str) -> Result<Self, Error> {
         let all = Self::parse_all(pem)?;
         all.into_iter().next().ok_or(Error::Certificate)
     }
@@ -56,7 +56,7 @@ impl Certificate {
     }
 
     /// When two thirds of its life have passed. The backdated hour does not count.
-    pub(crate) fn renew_at(&self) -> i64 {
+    pub fn renew_at(&self) -> i64 {
         let issued = (self.not_before + BACKDATED_SECONDS).min(self.not_after);
         self.not_after - (self.not_after - issued) / 3
     }
@@ -107,7 +107,7 @@ impl Certificate {
 }
 
 /// The certificates of a PEM text, without a private key or any other text that it holds.
-pub(crate) fn certificates_only(pem: &str) -> String {
+pub fn certificates_only(pem: &str) -> String {
     const BEGIN: &str = "-----BEGIN CERTIFICATE-----";
     const END: &str = "-----END CERTIFICATE-----";
     let blocks = pem.split(BEGIN).skip(1);

@@ -69,7 +69,7 @@ fn words(status: &BackupStatus) -> String {
     format!("the point of {}", point.unwrap_or_default())
 }
 
-pub(crate) fn report(named: &NamedBackup) -> (BackupStatus, Summary) {
+pub fn report(named: &NamedBackup) -> (BackupStatus, Summary) {
     let status = BackupStatus {
         point: named.point.and_then(|point| time(point.time_ms)),
         timeline: named.timeline.clone(),

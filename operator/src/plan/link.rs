@@ -9,8 +9,8 @@ use crds::link::{KafkaSource, Link, LinkSpec, Messages, NameFilter, RabbitSource
 
 use super::Refusal;
 
-pub(crate) mod cut_over;
-pub(crate) mod report;
+pub mod cut_over;
+pub mod report;
 #[cfg(test)]
 mod tests;
 
@@ -59,7 +59,7 @@ pub fn credential(text: &str) -> Secret {
 }
 
 /// `values` are those of the Secret `name`, which `field` names. No refusal quotes a value.
-pub(crate) fn credentials(
+pub fn credentials(
     (field, name): (&'static str, &str),
     values: BTreeMap<String, Vec<u8>>,
 ) -> Result<LinkCredentials, Refusal> {
@@ -82,7 +82,7 @@ pub(crate) fn credentials(
 }
 
 /// A link creates topics, users and ACLs under any name, so only the administrators' namespace may have one.
-pub(crate) fn check_namespace(link: &Link, cluster: Option<&BrokerCluster>) -> Result<(), Refusal> {
+pub fn check_namespace(link: &Link, cluster: Option<&BrokerCluster>) -> Result<(), Refusal> {
     let Some(own) = &link.metadata.namespace else {
         return Ok(());
     };

@@ -147,7 +147,7 @@ pub fn alteration(
 }
 
 /// Brokers without a store, or of an older release, accept the configs of tiering and keep every record on their disks.
-pub(crate) fn untiered(spec: &TopicSpec, topic: &admin::Topic) -> Option<Refusal> {
+pub fn untiered(spec: &TopicSpec, topic: &admin::Topic) -> Option<Refusal> {
     let is_stored = topic
         .configs
         .get(ENABLE)

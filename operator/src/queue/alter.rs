@@ -16,14 +16,14 @@ const CONVERSION_LEVEL: i16 = 10;
 const CONVERSION_TIMEOUT: Duration = Duration::from_secs(30);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
-pub(crate) struct Altered {
+pub struct Altered {
     /// The changes made, as `name: have -> want`.
-    pub(crate) changes: Vec<String>,
-    pub(crate) refusals: Vec<Refusal>,
+    pub changes: Vec<String>,
+    pub refusals: Vec<Refusal>,
 }
 
 /// As [`step`], for a caller that does not come again. Waits for a conversion if some arguments can change only after it.
-pub(crate) async fn run(
+pub async fn run(
     brokers: &Admin,
     spec: &QueueSpec,
     queue: &mut admin::Queue,

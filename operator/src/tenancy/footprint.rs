@@ -20,7 +20,7 @@ use crate::plan::failure;
 const SUBJECT_ARGUMENT: &str = "x-schema-subject";
 const SUBJECT_CONFIG: &str = "millrace.schema.subject";
 
-pub(crate) trait Footprint: Sized {
+pub trait Footprint: Sized {
     fn uses(&self) -> Vec<Use>;
 
     /// A copy without the refused uses, for a kind whose object would go on affecting others if it stayed as it is.

@@ -12,18 +12,18 @@ use crate::plan::Refusal;
 use crate::plan::topic::{ConfigChange, alteration, explained, field_of};
 
 #[derive(Default)]
-pub(crate) struct Altered {
+pub struct Altered {
     /// The changes made, as `what: have -> want`.
-    pub(crate) changes: Vec<String>,
-    pub(crate) refusals: Vec<Refusal>,
+    pub changes: Vec<String>,
+    pub refusals: Vec<Refusal>,
     /// The number of partitions before some were added.
-    pub(crate) grown_from: Option<usize>,
+    pub grown_from: Option<usize>,
     /// `minInSync` waits for new replicas.
-    pub(crate) is_partial: bool,
+    pub is_partial: bool,
 }
 
 /// Updates `topic` with each answer. After an error it may be called again.
-pub(crate) async fn run(
+pub async fn run(
     brokers: &Admin,
     spec: &TopicSpec,
     topic: &mut admin::Topic,

@@ -9,18 +9,18 @@ use super::credentials::Credentials;
 use crate::plan;
 
 /// One user, as it is to be in the brokers.
-pub(crate) struct Change<'a> {
-    pub(crate) user: &'a User,
-    pub(crate) observed: Option<&'a admin::User>,
-    pub(crate) grants: &'a Grants,
+pub struct Change<'a> {
+    pub user: &'a User,
+    pub observed: Option<&'a admin::User>,
+    pub grants: &'a Grants,
     /// The password that clients have been given.
-    pub(crate) published: Option<&'a Secret>,
-    pub(crate) password: Option<&'a Secret>,
+    pub published: Option<&'a Secret>,
+    pub password: Option<&'a Secret>,
 }
 
 impl Change<'_> {
     /// The caller publishes the new password only after this has succeeded.
-    pub(crate) async fn send(&self, brokers: &Admin) -> Result<Put<admin::User>, client::Error> {
+    pub async fn send(&self, brokers: &Admin) -> Result<Put<admin::User>, client::Error> {
         let had = self.observed.map(|user| plan::user::vhosts(&user.grants));
         for vhost in plan::user::vhosts(self.grants).difference(&had.unwrap_or_default()) {
             brokers.put_vhost(vhost).await?;
@@ -63,7 +63,7 @@ impl Change<'_> {
 
 /// How the user in the brokers differs from `grants` and the `next` credentials. Brokers do not show passwords, so
 /// theirs is taken to be the `held` one.
-pub(crate) fn differences(
+pub fn differences(
     observed: &admin::User,
     grants: &Grants,
     held: &Credentials,

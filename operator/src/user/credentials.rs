@@ -12,21 +12,21 @@ mod tests;
 const PASSWORD_BYTES_MAX: usize = 1_024;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Credentials {
-    pub(crate) password: Option<Password>,
-    pub(crate) identity: Option<Identity>,
+pub struct Credentials {
+    pub password: Option<Password>,
+    pub identity: Option<Identity>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Password {
+pub struct Password {
     pub(crate) text: Secret,
-    pub(crate) history: History,
+    pub history: History,
 }
 
 /// Stored beside the password. It tells nothing about the password itself.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct History {
+pub struct History {
     /// Seconds since 1970.
     pub(crate) changed_at: i64,
     /// The `revision` for which it was generated. `None` for a password from a Secret.
@@ -34,13 +34,13 @@ pub(crate) struct History {
 }
 
 impl Credentials {
-    pub(crate) fn password_text(&self) -> Option<&Secret> {
+    pub fn password_text(&self) -> Option<&Secret> {
         self.password.as_ref().map(|password| &password.text)
     }
 }
 
 /// The password that `user` is to have. `given` is the value behind its `secretKeyRef`.
-pub(crate) fn password(
+pub fn password(
     user: &User,
     held: Option<&Password>,
     given: Option<Secret>,
@@ -72,7 +72,7 @@ pub(crate) fn password(
 }
 
 /// The client certificate that `user` is to have.
-pub(crate) fn identity(
+pub fn identity(
     user: &User,
     held: Option<&Identity>,
     authority: &Authority,
@@ -94,12 +94,12 @@ pub(crate) fn identity(
 }
 
 /// 122 random bits from the operating system, in characters that no format has to escape.
-pub(crate) fn generate() -> Secret {
+pub fn generate() -> Secret {
     Secret::new(uuid::Uuid::new_v4().simple().to_string())
 }
 
 /// A password as a Secret or a file holds it. The error completes a sentence about that value.
-pub(crate) fn parse_password(bytes: &[u8]) -> Result<Secret, &'static str> {
+pub fn parse_password(bytes: &[u8]) -> Result<Secret, &'static str> {
     let text = str::from_utf8(bytes).map_err(|_| "is not UTF-8 text")?;
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
     match text.trim_end_matches(['\r', '\n']) {

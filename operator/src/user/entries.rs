@@ -31,38 +31,38 @@ pub mod key {
 const URI_ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_');
 
 /// Values are credentials, so this is never logged.
-pub(crate) type Entries = BTreeMap<String, String>;
+pub type Entries = BTreeMap<String, String>;
 
 /// How clients reach a cluster. The serialized fields are those that change with a roll of the brokers.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct Endpoints {
-    pub(crate) kafka: String,
+pub struct Endpoints {
+    pub kafka: String,
     /// The SASL mechanism at `kafka`. `None` for a cluster whose clients use no TLS.
-    pub(crate) mechanism: Option<String>,
+    pub mechanism: Option<String>,
     /// The Kafka listener that takes a client certificate in place of SASL.
-    pub(crate) kafka_by_certificate: Option<String>,
-    pub(crate) amqp_host: String,
-    pub(crate) amqp_port: i32,
-    pub(crate) admin_uri: String,
-    pub(crate) management_uri: Option<String>,
+    pub kafka_by_certificate: Option<String>,
+    pub amqp_host: String,
+    pub amqp_port: i32,
+    pub admin_uri: String,
+    pub management_uri: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) registry_uri: Option<String>,
+    pub registry_uri: Option<String>,
     /// Of the listeners for MQTT and STOMP, by key.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub(crate) plugin_uris: BTreeMap<String, String>,
+    pub plugin_uris: BTreeMap<String, String>,
     /// Name, protocol and address of each external listener.
     #[serde(skip)]
-    pub(crate) external: Vec<(String, Protocol, String)>,
+    pub external: Vec<(String, Protocol, String)>,
     /// PEM. `None` if the public CAs verify the brokers, or without TLS.
     #[serde(skip)]
-    pub(crate) ca: Option<String>,
+    pub ca: Option<String>,
     /// PEM, if the admin API has other CAs than the other listeners.
     #[serde(skip)]
-    pub(crate) admin_ca: Option<String>,
+    pub admin_ca: Option<String>,
 }
 
-pub(crate) fn of(user: &User, credentials: &Credentials, endpoints: &Endpoints) -> Entries {
+pub fn of(user: &User, credentials: &Credentials, endpoints: &Endpoints) -> Entries {
     let (name, password) = (user.broker_name(), credentials.password_text());
     let mut entries = Entries::new();
     let mut put = |key: &str, value: &str| entries.insert(key.to_owned(), value.to_owned());
@@ -126,10 +126,7 @@ pub(crate) fn of(user: &User, credentials: &Credentials, endpoints: &Endpoints) 
 }
 
 /// The credentials that [`of`] has written. A value that cannot be used counts as absent.
-pub(crate) fn credentials(
-    value: impl Fn(&str) -> Option<Vec<u8>>,
-    history: Option<&str>,
-) -> Credentials {
+pub fn credentials(value: impl Fn(&str) -> Option<Vec<u8>>, history: Option<&str>) -> Credentials {
     let text = |key| String::from_utf8(value(key)?).ok();
     let history: Option<History> = history.and_then(|json| serde_json::from_str(json).ok());
     let password = value(key::PASSWORD).and_then(|bytes| parse_password(&bytes).ok());

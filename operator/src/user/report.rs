@@ -53,7 +53,7 @@ fn add_secret(report: &mut Report<UserStatus>, user: &User, intent: &Intent) {
     });
 }
 
-pub(crate) fn summary(user: &admin::User) -> String {
+pub fn summary(user: &admin::User) -> String {
     let (acls, vhosts) = (user.grants.acls.len(), user.grants.permissions.len());
     format!("ACLs: {acls}, virtual hosts: {vhosts}")
 }

@@ -167,7 +167,7 @@ impl Sources<'_> {
     }
 }
 
-pub(crate) fn no_certificates() -> Refusal {
+pub fn no_certificates() -> Refusal {
     Refusal {
         field: "authentication",
         reason: "CertificatesNotAccepted",

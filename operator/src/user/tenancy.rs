@@ -13,11 +13,7 @@ use crate::plan::Refusal;
 mod tests;
 
 /// `is_adoption` tells that the user exists, and that this resource does not manage it yet.
-pub(crate) fn check(
-    user: &User,
-    cluster: &BrokerCluster,
-    is_adoption: bool,
-) -> Result<(), Refusal> {
+pub fn check(user: &User, cluster: &BrokerCluster, is_adoption: bool) -> Result<(), Refusal> {
     let (namespace, name) = (user.namespace().unwrap_or_default(), user.broker_name());
     if cluster.trusts_namespace(&namespace) {
         return Ok(());

@@ -4,7 +4,7 @@
 //! log event is its real module path, such as `broker_kafka`. This module translates between the two.
 
 /// A logger, and a module that belongs to it. The first row that matches a module names it.
-const MODULES: [(&str, &str); 31] = [
+const MODULES: [(&str, &str); 32] = [
     ("broker::admin", "broker_admin"),
     ("broker::amqp", "broker_amqp"),
     ("broker::amqp", "broker_auth"),
@@ -38,6 +38,7 @@ const MODULES: [(&str, &str); 31] = [
     ("broker_survey", "broker_stats"),
     ("machine::group", "broker_coordinator_machine"),
     ("operator::forward", "operator_plugin::forward"),
+    ("operator::local", "operator_local"),
     ("operator::plugin::logs", "operator_plugin::logs"),
 ];
 
@@ -82,6 +83,7 @@ mod tests {
         for (module, released) in [
             ("broker_stats::remote", "broker_survey::remote"),
             ("broker_messages", "broker_browser"),
+            ("operator_local::apply", "operator::local::apply"),
             ("operator_plugin::forward", "operator::forward"),
             ("operator_plugin::logs", "operator::plugin::logs"),
         ] {

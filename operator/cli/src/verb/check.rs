@@ -1,7 +1,7 @@
 //! `millrace check`: manifests, without running anything.
 
 use anyhow::{Result, bail};
-use operator::local::manifest::{self, Manifests};
+use operator_local::manifest::{self, Manifests};
 
 use crate::manifests::{Files, dry_run};
 use crate::output;

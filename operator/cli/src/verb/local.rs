@@ -6,9 +6,9 @@ use std::path::PathBuf;
 use anyhow::{Context as _, Result};
 use api::listener::Plugin;
 use clap::builder::FalseyValueParser;
-use operator::local::plugins::{Wanted, parse_port};
-use operator::local::reach::{Reach, parse_host};
-use operator::local::{self, Options, manifest};
+use operator_local::plugins::{Wanted, parse_port};
+use operator_local::reach::{Reach, parse_host};
+use operator_local::{self as local, Options, manifest};
 
 use crate::access::is_loopback;
 use crate::manifests::{Files, refused_by_brokers};

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 /// Crates of the workspace and those of the workspace they may use. A new arrow is a decision:
 /// ARCHITECTURE.md says what each one is for.
-const ARROWS: [(&str, &[&str]); 56] = [
+const ARROWS: [(&str, &[&str]); 57] = [
     ("model", &[]),
     ("kafka-wire", &[]),
     ("amqp-wire", &[]),
@@ -43,11 +43,12 @@ const ARROWS: [(&str, &[&str]); 56] = [
             "broker-raft",
             "broker-runtime",
             "broker-txn",
+            "durable",
             "machine",
             "model",
         ],
     ),
-    ("broker-runtime", &[]),
+    ("broker-runtime", &["durable"]),
     ("broker-net", &[]),
     ("broker-peer", &["broker-net", "model"]),
     (
@@ -84,6 +85,7 @@ const ARROWS: [(&str, &[&str]); 56] = [
             "broker-metadata",
             "broker-peer",
             "broker-raft",
+            "durable",
             "machine",
             "model",
         ],
@@ -98,6 +100,7 @@ const ARROWS: [(&str, &[&str]); 56] = [
             "broker-peer",
             "broker-runtime",
             "commitlog",
+            "durable",
             "machine",
             "model",
             "replica",
@@ -330,6 +333,7 @@ const ARROWS: [(&str, &[&str]); 56] = [
             "broker-stomp",
             "broker-vhost",
             "commitlog",
+            "durable",
             "machine",
             "model",
         ],
@@ -460,7 +464,11 @@ const ARROWS: [(&str, &[&str]); 56] = [
         ],
     ),
     ("operator", &["crds", "api"]),
-    ("operator-migrate", &["api", "crds", "operator"]),
+    ("operator-local", &["api", "crds", "operator"]),
+    (
+        "operator-migrate",
+        &["api", "crds", "operator", "operator-local"],
+    ),
     (
         "operator-plugin",
         &["api", "crds", "kafka-wire", "operator", "operator-migrate"],
@@ -474,6 +482,7 @@ const ARROWS: [(&str, &[&str]); 56] = [
             "broker-backup",
             "model",
             "operator",
+            "operator-local",
             "operator-migrate",
             "operator-plugin",
             "schema",
@@ -555,7 +564,7 @@ const ARROWS: [(&str, &[&str]); 56] = [
 ];
 
 /// Crates that a crate of ours must not reach, directly or through anything else.
-const ABSENT: [(&str, &[&str]); 26] = [
+const ABSENT: [(&str, &[&str]); 27] = [
     ("model", &["tokio", "kube", "openraft"]),
     ("kafka-wire", &["tokio", "kube", "openraft"]),
     ("amqp-wire", &["tokio", "kube", "openraft"]),
@@ -570,6 +579,7 @@ const ABSENT: [(&str, &[&str]); 26] = [
     ("crds", &["openraft"]),
     ("broker", &["kube", "k8s-openapi"]),
     ("operator", &["openraft"]),
+    ("operator-local", &["openraft"]),
     ("operator-migrate", &["openraft"]),
     ("operator-plugin", &["openraft"]),
     ("broker-coordinator-machine", &["tokio", "kube", "openraft"]),

@@ -8,7 +8,7 @@ use super::collected::Collected;
 use super::resource::Resource;
 use super::stated::copy;
 use super::{fields, remainder, shovels, topology, users};
-use operator::local::manifest::Problem;
+use operator_local::manifest::Problem;
 
 /// The keys of a Secret that the operator reads.
 #[derive(PartialEq)]

@@ -13,7 +13,7 @@ use super::installation::Installation;
 use super::kafka_cluster::Pool;
 use super::remainder::Definition;
 use super::users::User;
-use operator::local::manifest::Problem;
+use operator_local::manifest::Problem;
 
 /// The namespace and the name of a Kubernetes object.
 pub(super) type ObjectKey = (String, String);

@@ -11,7 +11,7 @@ use super::collected::Collected;
 use super::resource::Resource;
 use super::routing::{self, Declaration};
 use super::{fields, remainder, shovels};
-use operator::local::manifest::Problem;
+use operator_local::manifest::Problem;
 
 const VHOST_BYTES_MAX: usize = 255;
 /// Each list with the name of one of its objects. Virtual hosts come before their queues.

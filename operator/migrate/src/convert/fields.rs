@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use super::super::Remark;
 use super::super::remark::Origin;
-use operator::local::manifest::Problem;
+use operator_local::manifest::Problem;
 
 /// The fields that a struct does not name.
 pub(super) type Unknown = BTreeMap<String, Value>;

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use api::admin::QueueKind;
 use crds::quantity::Bytes;
-use operator::local::manifest::Problem;
+use operator_local::manifest::Problem;
 use serde_json::{Value, json};
 
 use super::super::draft::{Cluster, Envelope, Object};

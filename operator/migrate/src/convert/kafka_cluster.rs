@@ -1,6 +1,6 @@
 //! Strimzi's `Kafka` with its `KafkaNodePool`s, as a `BrokerCluster`.
 
-use operator::local::manifest::Problem;
+use operator_local::manifest::Problem;
 use serde_json::{Value, json};
 
 use super::super::remark::Origin;

@@ -1,7 +1,7 @@
 //! The `config` of Strimzi's `Kafka`, as `spec.config` and `spec.defaults`.
 
 use api::config::{Scope, catalogue};
-use operator::local::manifest::Problem;
+use operator_local::manifest::Problem;
 use serde_json::{Value, json};
 
 use super::super::protection::{UNKNOWN, looks_like_security_setting};

@@ -2,7 +2,7 @@
 //!
 //! No client gets more access than it had. A secured cluster here always has TLS, logins and ACLs, so some clients get less, and each case is named.
 
-use operator::local::manifest::Problem;
+use operator_local::manifest::Problem;
 use serde_json::{Value, json};
 
 use super::collected::Collected;

@@ -1,6 +1,6 @@
 //! Strimzi's `KafkaUser`, as a `User` with the same password and ACLs.
 
-use operator::local::manifest::Problem;
+use operator_local::manifest::Problem;
 use serde_json::{Value, json};
 
 use super::super::remark::Origin;

@@ -5,7 +5,7 @@
 
 use std::path::Path;
 
-use operator::local::manifest::Problem;
+use operator_local::manifest::Problem;
 use serde_json::{Value, json};
 
 use super::super::draft::Envelope;

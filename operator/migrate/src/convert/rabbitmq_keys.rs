@@ -1,7 +1,7 @@
 //! The keys of a converted `rabbitmq.conf`, as `spec.config` and as the cluster's listeners.
 
 use api::config::{Scope, catalogue};
-use operator::local::manifest::Problem;
+use operator_local::manifest::Problem;
 use serde_json::Value;
 
 use super::super::rabbitmq_conf::enabled::Enabled;

@@ -1,6 +1,6 @@
 //! The default user of a RabbitMQ as a `User`, and its identity provider as `spec.security.oauth`.
 
-use operator::local::manifest::Problem;
+use operator_local::manifest::Problem;
 use serde_json::{Value, json};
 
 use super::super::draft::Envelope;

@@ -1,7 +1,7 @@
 //! RabbitMQ's enabled plugins as the cluster's listeners for MQTT and STOMP.
 
 use api::listener::Plugin;
-use operator::local::manifest::Problem;
+use operator_local::manifest::Problem;
 use serde_json::json;
 
 use super::super::protection::looks_like_security_setting;

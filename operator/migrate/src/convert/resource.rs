@@ -12,7 +12,7 @@ use super::super::parse_namespace;
 use super::super::remark::Origin;
 use super::collected::{Collected, ObjectKey};
 use super::{RABBITMQ, STRIMZI, fields};
-use operator::local::manifest::{Document, Problem, raw};
+use operator_local::manifest::{Document, Problem, raw};
 
 const ROOT_FIELDS: [&str; 5] = ["apiVersion", "kind", "metadata", "spec", "status"];
 /// Domains of the labels and annotations that address the other operators.

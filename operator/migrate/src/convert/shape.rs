@@ -1,6 +1,6 @@
 //! Checks the types of the fields that a conversion reads from plain JSON. A field of another type would count as absent, and lose its meaning.
 
-use operator::local::manifest::Problem;
+use operator_local::manifest::Problem;
 use serde_json::Value;
 
 use super::resource::Resource;

@@ -8,7 +8,7 @@ use super::super::remark::Origin;
 use super::collected::Collected;
 use super::resource::Resource;
 use super::{fields, remainder, topology};
-use operator::local::manifest::Problem;
+use operator_local::manifest::Problem;
 
 /// The keys of a `uriSecret`, with the parameter's key for each.
 pub(super) const SECRET_KEYS: [(&str, &str); 3] = [

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use crds::admission::Admission;
-use operator::local::manifest::raw;
+use operator_local::manifest::raw;
 use serde_json::{Value, json};
 
 use super::super::draft::Envelope;

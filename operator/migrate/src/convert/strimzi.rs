@@ -14,7 +14,7 @@ use super::super::spec::DURATION_MS_MAX;
 use super::collected::Collected;
 use super::fields;
 use super::resource::Resource;
-use operator::local::manifest::Problem;
+use operator_local::manifest::Problem;
 
 pub(super) const CLUSTER_LABEL: &str = "strimzi.io/cluster";
 const MANAGED: &str = "strimzi.io/managed";

@@ -14,7 +14,7 @@ use super::definitions::{self, DestinationType};
 use super::resource::Resource;
 use super::routing::{self, Declaration};
 use super::{fields, remainder};
-use operator::local::manifest::Problem;
+use operator_local::manifest::Problem;
 
 const REFERENCE: &str = "spec.rabbitmqClusterReference";
 

@@ -15,11 +15,11 @@ const LONGEST_WAIT_MS: i64 = 900_000;
 
 /// Members that the spec wants cut over, and that are not.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Due {
-    pub(crate) action: Action,
-    pub(crate) names: Vec<String>,
+pub struct Due {
+    pub action: Action,
+    pub names: Vec<String>,
     /// False while an attempt would surely fail.
-    pub(crate) is_possible: bool,
+    pub is_possible: bool,
 }
 
 /// The patterns of `spec.failOver` that have acted. A topic that the source creates later must not fail over empty.
@@ -36,7 +36,7 @@ pub(crate) fn failed_over(
     spec.fail_over.iter().filter(has_acted).cloned().collect()
 }
 
-pub(crate) fn due(spec: &LinkSpec, acted: &[String], seen: &admin::LinkStatus) -> Option<Due> {
+pub fn due(spec: &LinkSpec, acted: &[String], seen: &admin::LinkStatus) -> Option<Due> {
     let mut fail_over = spec.fail_over.clone();
     fail_over.retain(|pattern| !acted.contains(pattern));
     let is_possible = |member: &&LinkMember| match member.state {
@@ -58,7 +58,7 @@ pub(crate) fn due(spec: &LinkSpec, acted: &[String], seen: &admin::LinkStatus) -
 }
 
 /// The field and the first of its patterns that selects no member.
-pub(crate) fn unmatched<'a>(
+pub fn unmatched<'a>(
     spec: &'a LinkSpec,
     acted: &[String],
     members: &[LinkMember],

@@ -36,7 +36,7 @@ pub(crate) fn observe(status: &mut LinkStatus, seen: &admin::LinkStatus) {
 }
 
 /// The blocking ones come first.
-pub(crate) fn findings<'a>(all: impl IntoIterator<Item = &'a LinkFinding>) -> Vec<Finding> {
+pub fn findings<'a>(all: impl IntoIterator<Item = &'a LinkFinding>) -> Vec<Finding> {
     let mut all: Vec<_> = all.into_iter().collect();
     all.sort_by_key(|finding| !finding.is_blocking);
     let shown = |finding: &LinkFinding| Finding {
@@ -120,7 +120,7 @@ fn cutting_over(due: &Due, last: Option<&CutOver>) -> Cause {
     }
 }
 
-pub(crate) fn with_blocker(message: &str, findings: &[Finding]) -> String {
+pub fn with_blocker(message: &str, findings: &[Finding]) -> String {
     match findings.iter().find(|finding| finding.blocking) {
         Some(of) => format!("{message} {}, {}: {}", of.reason, of.subject, of.message),
         None => message.to_owned(),
