@@ -77,7 +77,7 @@ impl FileSystem {
             return false;
         }
         let began = Instant::now();
-        let synced = rustix::fs::syncfs(&self.directory).is_ok();
+        let synced = durable::sync_file_system(&self.directory).is_ok();
         self.trusted.store(synced, Ordering::Release);
         let alone = FILE.saturating_mul(u32::try_from(files).unwrap_or(u32::MAX));
         if began.elapsed() > SLOW.max(alone) {

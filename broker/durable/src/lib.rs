@@ -1,12 +1,14 @@
-//! Syncs files and directories. The logs sync through this crate, so that a simulation can lose all that they did not sync.
+//! Syncs and replaces files. The broker syncs only through this crate, so that a simulation can lose all that it did not sync.
 #![deny(unsafe_code)]
+#![allow(clippy::disallowed_methods, reason = "this crate makes the real syncs")]
 
 #[cfg(any(test, feature = "testing"))]
 pub mod simulated;
 
 use std::fs::{self, File};
-use std::io;
 use std::io::ErrorKind::{InvalidInput, PermissionDenied, ReadOnlyFilesystem};
+use std::io::{self, Write as _};
+use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::Path;
 
 /// Makes the content and the attributes of a file durable, but not its name.
@@ -25,6 +27,17 @@ pub fn sync_data(file: &File) -> io::Result<()> {
         return Ok(());
     }
     file.sync_data()
+}
+
+/// Makes all files and names durable in the file system that holds `directory`.
+///
+/// A simulated volume refuses, so that the caller's syncs of single files are tested.
+pub fn sync_file_system(directory: &File) -> io::Result<()> {
+    #[cfg(any(test, feature = "testing"))]
+    if simulated::holds(directory)? {
+        return Err(io::ErrorKind::Unsupported.into());
+    }
+    Ok(rustix::fs::syncfs(directory)?)
 }
 
 /// Makes the names in a directory durable.
@@ -53,4 +66,31 @@ pub fn sync_parents(directory: &Path) -> io::Result<()> {
 pub fn create_directory(directory: &Path) -> io::Result<()> {
     fs::create_dir_all(directory)?;
     sync_parents(directory)
+}
+
+/// Creates or replaces a file durably. A power loss leaves the old or the new content.
+///
+/// It writes `PATH.tmp` first, so only one thread may replace a file at a time.
+pub fn replace(path: &Path, content: &[u8]) -> io::Result<()> {
+    replace_with_mode(path, content, 0o666)
+}
+
+/// As [`replace`], for a file that only its owner may read.
+pub fn replace_private(path: &Path, content: &[u8]) -> io::Result<()> {
+    replace_with_mode(path, content, 0o600)
+}
+
+fn replace_with_mode(path: &Path, content: &[u8], mode: u32) -> io::Result<()> {
+    let temporary = path.with_added_extension("tmp");
+    let mut file = File::options()
+        .write(true)
+        .create(true)
+        .truncate(true)
+        .mode(mode)
+        .open(&temporary)?;
+    file.write_all(content)?;
+    sync_all(&file)?;
+    fs::rename(&temporary, path)?;
+    let directory = path.parent().filter(|parent| *parent != Path::new(""));
+    sync_directory(directory.unwrap_or_else(|| Path::new(".")))
 }

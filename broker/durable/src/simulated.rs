@@ -3,6 +3,7 @@
 //! Content is durable from a sync of its file, and a name from a sync of its directory. Later changes may survive or not. Names
 //! return to one moment since their sync, because a journal keeps their order. Content survives by sectors, or is cut at one.
 
+mod recorder;
 #[cfg(test)]
 mod tests;
 mod torn;
@@ -17,6 +18,8 @@ use std::os::unix::fs::{DirEntryExt, MetadataExt};
 use std::path::{Path, PathBuf};
 use std::rc::{Rc, Weak};
 
+pub use recorder::{Loss, Recorder};
+
 thread_local! {
     static MOUNTED: RefCell<Vec<Weak<Volume>>> = const { RefCell::new(Vec::new()) };
 }
@@ -28,7 +31,7 @@ type Names = BTreeMap<OsString, Inode>;
 pub type Draw = Box<dyn FnMut(u64) -> u64>;
 
 /// The content of each file after a power loss. A directory has none. The default is an empty volume.
-#[derive(Default)]
+#[derive(Default, PartialEq, Eq)]
 pub struct Remains(BTreeMap<PathBuf, Option<Vec<u8>>>);
 
 /// Takes the syncs that its thread makes below its root.
@@ -54,19 +57,39 @@ struct PendingLoss {
     notify: Box<dyn FnOnce()>,
 }
 
-/// Returns whether a simulated volume has taken the sync.
+/// Returns whether a simulated volume or a recorder has taken the sync.
 pub(crate) fn sync(file: &File) -> io::Result<bool> {
-    let volumes = MOUNTED.with_borrow(|all| Vec::from_iter(all.iter().filter_map(Weak::upgrade)));
-    if volumes.is_empty() {
+    let Some((link, path)) = locate(file)? else {
         return Ok(false);
+    };
+    match (volume_of(&path), recorder::of(&path)) {
+        (Some(volume), _) => volume.sync(&link, &path).map(|()| true),
+        (None, Some(recorder)) => recorder.sync(&link, &path).map(|()| true),
+        (None, None) => Ok(false),
+    }
+}
+
+/// Whether a simulated volume or a recorder takes the syncs of this file.
+pub(crate) fn holds(file: &File) -> io::Result<bool> {
+    let is_held = |path: &Path| volume_of(path).is_some() || recorder::of(path).is_some();
+    Ok(locate(file)?.is_some_and(|(_, path)| is_held(&path)))
+}
+
+/// A link to the file, and its path. `None` while nothing is mounted.
+fn locate(file: &File) -> io::Result<Option<(PathBuf, PathBuf)>> {
+    if MOUNTED.with_borrow(Vec::is_empty) && !recorder::is_any_mounted() {
+        return Ok(None);
     }
     // This link also reaches a file that has been renamed or removed.
     let link = PathBuf::from(format!("/proc/self/fd/{}", file.as_raw_fd()));
-    let path = fs::read_link(&link)?;
-    match volumes.iter().find(|volume| path.starts_with(&volume.root)) {
-        Some(volume) => volume.sync(&link, &path).map(|()| true),
-        None => Ok(false),
-    }
+    fs::read_link(&link).map(|path| Some((link, path)))
+}
+
+fn volume_of(path: &Path) -> Option<Rc<Volume>> {
+    MOUNTED.with_borrow(|all| {
+        let mut volumes = all.iter().filter_map(Weak::upgrade);
+        volumes.find(|volume| path.starts_with(&volume.root))
+    })
 }
 
 impl Volume {
@@ -100,26 +123,12 @@ impl Volume {
             }
             _ => record.moment,
         };
-        let mut remains = Remains::default();
-        let mut open = vec![(self.root.clone(), fs::metadata(&self.root)?.ino())];
-        while let Some((path, inode)) = open.pop() {
-            let content = if let Some(seen) = record.directories.get(&inode) {
-                let (_, names) = seen
-                    .iter()
-                    .rfind(|(at, _)| *at <= moment)
-                    .unwrap_or(&seen[0]);
-                open.extend(names.iter().map(|(name, inode)| (path.join(name), *inode)));
-                None
-            } else {
-                let synced = record.contents.get(&inode).map_or(&[][..], Vec::as_slice);
-                Some(match present.get(&inode) {
-                    Some(path) => torn::content(synced, fs::read(path)?, draw),
-                    None => synced.to_vec(),
-                })
-            };
-            remains.0.insert(path, content);
-        }
-        Ok(remains)
+        record.remains(&self.root, moment, |inode, synced| {
+            Ok(match present.get(&inode) {
+                Some(path) => torn::content(synced, fs::read(path)?, draw),
+                None => synced.to_vec(),
+            })
+        })
     }
 
     /// Replaces all files by `remains`, durably. The process that used the volume must have ended.
@@ -187,20 +196,7 @@ impl Volume {
         if self.ignores_syncs {
             return Ok(());
         }
-        let (mut record, metadata) = (self.record.borrow_mut(), fs::metadata(link)?);
-        if metadata.is_dir() {
-            record.observe_tree(&self.root)?;
-            if let Some(seen) = record.directories.get_mut(&metadata.ino()) {
-                seen.drain(..seen.len() - 1);
-            }
-        } else {
-            record.contents.insert(metadata.ino(), fs::read(link)?);
-            if let Some(parent) = path.parent().filter(|parent| parent.exists()) {
-                record.moment += 1;
-                record.observe(parent)?;
-            }
-        }
-        Ok(())
+        self.record.borrow_mut().sync(&self.root, link, path)
     }
 }
 
@@ -219,6 +215,49 @@ fn remove_changed(directory: &Path, remains: &Remains) -> io::Result<()> {
 }
 
 impl Record {
+    fn sync(&mut self, root: &Path, link: &Path, path: &Path) -> io::Result<()> {
+        let metadata = fs::metadata(link)?;
+        if metadata.is_dir() {
+            self.observe_tree(root)?;
+            if let Some(seen) = self.directories.get_mut(&metadata.ino()) {
+                seen.drain(..seen.len() - 1);
+            }
+        } else {
+            self.contents.insert(metadata.ino(), fs::read(link)?);
+            if let Some(parent) = path.parent().filter(|parent| parent.exists()) {
+                self.moment += 1;
+                self.observe(parent)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// The tree with the names of that moment. `survivor` gets the synced content of each file, and returns what is left of it.
+    fn remains(
+        &self,
+        root: &Path,
+        moment: u64,
+        mut survivor: impl FnMut(Inode, &[u8]) -> io::Result<Vec<u8>>,
+    ) -> io::Result<Remains> {
+        let mut remains = Remains::default();
+        let mut open = vec![(root.to_owned(), fs::metadata(root)?.ino())];
+        while let Some((path, inode)) = open.pop() {
+            let content = if let Some(seen) = self.directories.get(&inode) {
+                let (_, names) = seen
+                    .iter()
+                    .rfind(|(at, _)| *at <= moment)
+                    .unwrap_or(&seen[0]);
+                open.extend(names.iter().map(|(name, inode)| (path.join(name), *inode)));
+                None
+            } else {
+                let synced = self.contents.get(&inode).map_or(&[][..], Vec::as_slice);
+                Some(survivor(inode, synced)?)
+            };
+            remains.0.insert(path, content);
+        }
+        Ok(remains)
+    }
+
     /// Notes the present names in all directories, and returns the path of each file.
     fn observe_tree(&mut self, root: &Path) -> io::Result<BTreeMap<Inode, PathBuf>> {
         self.moment += 1;

@@ -24,7 +24,7 @@
 //! remember, which are its majority, and does without this one.
 
 use std::fs::File;
-use std::io::{self, Write};
+use std::io;
 use std::path::{Path, PathBuf};
 
 use super::GroupId;
@@ -127,18 +127,13 @@ impl Goals {
 
     /// Sets the goal, durably.
     pub(super) fn put(&self, group: GroupId, goal: Goal) -> io::Result<()> {
-        let path = self.path(group);
-        let temporary = path.with_extension("rejoin-temporary");
-        let mut file = File::create(&temporary)?;
         let last = goal.last.map_or_else(
             || "- -".to_owned(),
             |last| format!("{} {}", term(&last), last.index),
         );
         let text = format!("{} {last}", goal.term);
-        writeln!(file, "{text} {:08x}", seal(&text))?;
-        durable::sync_all(&file)?;
-        std::fs::rename(&temporary, &path)?;
-        durable::sync_directory(&self.dir)
+        let line = format!("{text} {:08x}\n", seal(&text));
+        durable::replace(&self.path(group), line.as_bytes())
     }
 
     /// The goal is reached, and what reached it is durable.

@@ -3,8 +3,8 @@
 //! Older releases ignore the file.
 
 use std::collections::BTreeMap;
-use std::fs::{self, File};
-use std::io::{self, Write};
+use std::fs;
+use std::io;
 use std::path::Path;
 
 use model::BrokerId;
@@ -59,12 +59,8 @@ impl Record {
     /// Replaces the file durably. Blocks.
     pub(crate) fn store(&self, dir: &Path) -> io::Result<()> {
         let json = serde_json::to_string(self)?;
-        let temporary = dir.join(format!("{FILE}.temporary"));
-        let mut file = File::create(&temporary)?;
-        file.write_all(format!("{json}\n{}\n", seal(&json)).as_bytes())?;
-        file.sync_data()?;
-        fs::rename(&temporary, dir.join(FILE))?;
-        File::open(dir)?.sync_all()
+        let text = format!("{json}\n{}\n", seal(&json));
+        durable::replace(&dir.join(FILE), text.as_bytes())
     }
 }
 

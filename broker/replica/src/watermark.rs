@@ -12,8 +12,7 @@
 use std::{
     collections::BTreeMap,
     fmt::Write as _,
-    fs::{self, File},
-    io::{self, Write as _},
+    fs, io,
     path::{Path, PathBuf},
     sync::{Mutex, MutexGuard, PoisonError},
 };
@@ -136,18 +135,13 @@ impl Watermarks {
         watermarks: &BTreeMap<TopicPartition, Offset>,
         durable: Durable,
     ) -> io::Result<()> {
-        let temporary = self.path.with_extension("tmp");
-        let mut file = File::create(&temporary)?;
-        file.write_all(encode(watermarks).as_bytes())?;
+        let text = encode(watermarks);
         if durable == Durable::Later {
+            let temporary = self.path.with_extension("tmp");
+            fs::write(&temporary, text)?;
             return fs::rename(&temporary, &self.path);
         }
-        durable::sync_all(&file)?;
-        fs::rename(&temporary, &self.path)?;
-        match self.path.parent() {
-            Some(directory) => durable::sync_directory(directory),
-            None => Ok(()),
-        }
+        durable::replace(&self.path, text.as_bytes())
     }
 
     fn noted(&self) -> MutexGuard<'_, Noted> {

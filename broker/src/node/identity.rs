@@ -1,8 +1,7 @@
 //! Whose data directory this is: a file drawn once, checked at each start, so that a broker never
 //! runs on another one's data or another cluster's.
 
-use std::fs::File;
-use std::io::{self, Write};
+use std::io;
 use std::path::{Path, PathBuf};
 
 use broker_metadata::directory_text;
@@ -159,15 +158,11 @@ impl Identity {
     }
 
     fn write(&self, dir: &Path, config: &Config) -> io::Result<()> {
-        let temporary = dir.join(format!("{FILE}.temporary"));
-        let mut file = File::create(&temporary)?;
         let text = format!(
             "cluster.id={}\nnode.id={}\nincarnation={}\n",
             config.cluster_id, config.node_id, self.incarnation
         );
-        write!(file, "{text}{SEAL}{}", seal(&text))?;
-        file.sync_all()?;
-        std::fs::rename(&temporary, dir.join(FILE))?;
-        File::open(dir)?.sync_all()
+        let sealed = format!("{text}{SEAL}{}", seal(&text));
+        durable::replace(&dir.join(FILE), sealed.as_bytes())
     }
 }

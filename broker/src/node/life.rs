@@ -3,8 +3,7 @@
 //! With the mark of a clean shutdown it tells the cluster that nothing of that life is missing (KIP-966).
 //! A directory that was copied back from an older time has an older epoch, and tells nothing.
 
-use std::fs::{self, File};
-use std::io::{self, Write};
+use std::fs;
 use std::path::Path;
 
 use commitlog::{DataDir, Shutdown};
@@ -22,18 +21,9 @@ pub(super) fn ended_in_order(data_dir: &DataDir) -> Option<i64> {
 
 /// Notes the epoch of the life that begins. One that cannot be noted only counts as a crash later.
 pub(super) fn note(dir: &Path, epoch: i64) {
-    if let Err(error) = replace(dir, epoch) {
+    if let Err(error) = durable::replace(&dir.join(FILE), format!("{epoch}\n").as_bytes()) {
         tracing::warn!(%error, "the next start will count as one after a crash");
     }
-}
-
-fn replace(dir: &Path, epoch: i64) -> io::Result<()> {
-    let temporary = dir.join(format!("{FILE}.temporary"));
-    let mut file = File::create(&temporary)?;
-    writeln!(file, "{epoch}")?;
-    file.sync_all()?;
-    fs::rename(&temporary, dir.join(FILE))?;
-    File::open(dir)?.sync_all()
 }
 
 #[cfg(test)]

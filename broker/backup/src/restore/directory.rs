@@ -65,7 +65,7 @@ pub(super) fn remove_shard(directory: &Path, id: ShardId) -> io::Result<()> {
 
 fn remove_standby(directory: &Path) -> io::Result<()> {
     let removed = fs::remove_dir_all(standby(directory));
-    unless_missing(removed.and_then(|()| File::open(directory)?.sync_all()))
+    unless_missing(removed.and_then(|()| durable::sync_directory(directory)))
 }
 
 fn remove_logs(directory: &Path, kinds: &[&str]) -> io::Result<Vec<(ShardId, PathBuf)>> {
@@ -73,7 +73,7 @@ fn remove_logs(directory: &Path, kinds: &[&str]) -> io::Result<Vec<(ShardId, Pat
         for log in folders(&directory.join(kind))? {
             fs::remove_dir_all(log)?;
         }
-        unless_missing(File::open(directory.join(kind)).and_then(|of| of.sync_all()))?;
+        unless_missing(durable::sync_directory(&directory.join(kind)))?;
     }
     let shard = |path: PathBuf| Some((ShardId(path.file_name()?.to_str()?.parse().ok()?), path));
     let shards = folders(&directory.join(SHARDS))?;
@@ -88,7 +88,7 @@ pub(super) fn complete(directory: &Path, attempt: Uuid) -> io::Result<()> {
 pub(super) fn end(directory: &Path) -> io::Result<()> {
     remove_standby(directory)?;
     let removed = fs::remove_file(directory.join(MARKER));
-    unless_missing(removed.and_then(|()| File::open(directory)?.sync_all()))
+    unless_missing(removed.and_then(|()| durable::sync_directory(directory)))
 }
 
 pub(super) fn scratch(directory: &Path) -> PathBuf {
@@ -102,8 +102,8 @@ pub(super) fn clear_scratch(directory: &Path) -> io::Result<()> {
 fn mark(directory: &Path, text: &str) -> io::Result<()> {
     let mut file = File::create(directory.join(MARKER))?;
     file.write_all(text.as_bytes())?;
-    file.sync_all()?;
-    File::open(directory)?.sync_all()
+    durable::sync_all(&file)?;
+    durable::sync_directory(directory)
 }
 
 fn folders(parent: &Path) -> io::Result<Vec<PathBuf>> {

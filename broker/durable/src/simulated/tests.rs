@@ -3,7 +3,7 @@
 use std::cell::Cell;
 
 use super::*;
-use crate::{create_directory, sync_all, sync_directory};
+use crate::{create_directory, replace, sync_all, sync_directory};
 
 /// Draws the outcome in which only synced changes survive.
 fn worst() -> Draw {
@@ -81,4 +81,43 @@ fn a_restore_in_place_leaves_a_file_alone_that_has_lost_nothing() {
     assert_eq!(whole.metadata().unwrap().nlink(), 1);
     assert_eq!(fs::read_to_string(path("grown")).unwrap(), "synced");
     assert!(!path("unnamed").exists());
+}
+
+/// The content of `file` after each loss. Equal neighbours count once.
+fn contents_after(losses: &[Loss]) -> Vec<Option<String>> {
+    let copy = tempfile::tempdir().unwrap();
+    let mut contents = Vec::from_iter(losses.iter().map(|loss| {
+        loss.write(copy.path()).unwrap();
+        fs::read_to_string(copy.path().join("file")).ok()
+    }));
+    contents.dedup();
+    contents
+}
+
+#[test]
+fn a_recorder_takes_the_syncs_of_other_threads_and_loses_what_was_not_synced() {
+    let root = tempfile::tempdir().unwrap();
+    let recorder = Recorder::mount(root.path()).unwrap();
+    let file = root.path().join("file");
+    let write = move || write_synced(&file, "synced");
+    std::thread::spawn(write).join().unwrap();
+
+    let contents = contents_after(&recorder.take_losses().unwrap());
+    assert_eq!(contents, [None, Some(String::new()), Some("synced".into())]);
+}
+
+#[test]
+fn a_replaced_file_has_its_old_or_its_new_content_after_a_loss_at_any_sync() {
+    let root = tempfile::tempdir().unwrap();
+    let recorder = Recorder::mount(root.path()).unwrap();
+    let file = root.path().join("file");
+    replace(&file, b"old").unwrap();
+    recorder.take_losses().unwrap();
+
+    replace(&file, b"new").unwrap();
+
+    let contents = contents_after(&recorder.take_losses().unwrap());
+    assert_eq!(contents, [Some("old".into()), Some("new".into())]);
+    let contents = contents_after(&recorder.take_losses().unwrap());
+    assert_eq!(contents, [Some("new".into())]);
 }

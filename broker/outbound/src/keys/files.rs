@@ -1,9 +1,8 @@
 //! This broker's keys, each in a file that only the broker's user can read.
 
 use std::collections::BTreeMap;
-use std::fs::{self, OpenOptions};
-use std::io::{self, Write as _};
-use std::os::unix::fs::OpenOptionsExt as _;
+use std::fs;
+use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -16,7 +15,6 @@ use crate::Error;
 
 /// In the data directory. It is made with the first key.
 const DIRECTORY: &str = "keys";
-const TEMPORARY: &str = "new";
 const KEYS_MAX: usize = 1_024;
 
 pub(super) struct Files {
@@ -84,17 +82,7 @@ impl Files {
             return Err(io::Error::other(format!("the broker has {KEYS_MAX} keys")));
         }
         durable::create_directory(&self.directory)?;
-        let temporary = self.directory.join(TEMPORARY);
-        let mut file = OpenOptions::new()
-            .write(true)
-            .create(true)
-            .truncate(true)
-            .mode(0o600)
-            .open(&temporary)?;
-        file.write_all(&key.0)?;
-        durable::sync_all(&file)?;
-        fs::rename(&temporary, self.directory.join(key.id().to_string()))?;
-        durable::sync_directory(&self.directory)?;
+        durable::replace_private(&self.directory.join(key.id().to_string()), &key.0)?;
         self.keys.lock().insert(key.id(), key);
         Ok(())
     }

@@ -99,7 +99,7 @@ impl Followed {
                 log.sync().map_err(Restoration::failure)?;
             }
         }
-        fs::File::open(&self.partitions)?.sync_all()
+        durable::sync_directory(&self.partitions)
     }
 
     /// Syncs the whole file system if that is cheaper than so many files. Returns whether it has.

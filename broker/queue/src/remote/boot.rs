@@ -3,8 +3,8 @@
 //! What one life sent before it ended may come to a shard after the first batch of the next. It counts for less only if
 //! its number is the smaller one, so a number is kept where the clock may have been set back since.
 
-use std::fs::{self, File};
-use std::io::{self, Write};
+use std::fs;
+use std::io;
 use std::path::Path;
 
 const FILE: &str = "boot";
@@ -22,12 +22,7 @@ pub(super) fn begin(dir: &Path, now_ms: u64) -> u64 {
 
 fn note(dir: &Path, boot: u64) -> io::Result<()> {
     durable::create_directory(dir)?;
-    let temporary = dir.join(format!("{FILE}.temporary"));
-    let mut file = File::create(&temporary)?;
-    writeln!(file, "{boot}")?;
-    durable::sync_all(&file)?;
-    fs::rename(&temporary, dir.join(FILE))?;
-    durable::sync_directory(dir)
+    durable::replace(&dir.join(FILE), format!("{boot}\n").as_bytes())
 }
 
 #[cfg(test)]

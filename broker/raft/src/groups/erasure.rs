@@ -1,7 +1,7 @@
 //! What a broker has of a group that it has left goes as a whole: a mark says that it is going, until all is gone.
 //! Half of it, such as a log without its snapshot, must never be started.
 
-use std::fs::{self, File};
+use std::fs;
 use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -64,9 +64,8 @@ impl Groups {
         let Some(durable) = &self.0.durable else {
             return Ok(());
         };
-        let dir = tokio::fs::File::open(&durable.dir).await?;
         tokio::fs::File::create(mark(durable, id)).await?;
-        dir.sync_all().await?;
+        sync_directory(durable.dir.clone()).await?;
         durable.wal.erase(id).await?;
         let (shelf, goals) = (Arc::clone(&durable.shelf), durable.goals.clone());
         let removing = spawn_blocking(move || {
@@ -81,12 +80,16 @@ impl Groups {
             };
             unless_gone(fs::remove_dir_all(&beside))?;
             let parent = beside.parent();
-            unless_gone(parent.map_or(Ok(()), |dir| File::open(dir)?.sync_all()))
+            unless_gone(parent.map_or(Ok(()), durable::sync_directory))
         });
         removing.await??;
         tokio::fs::remove_file(mark(durable, id)).await?;
-        dir.sync_all().await
+        sync_directory(durable.dir.clone()).await
     }
+}
+
+async fn sync_directory(dir: PathBuf) -> io::Result<()> {
+    spawn_blocking(move || durable::sync_directory(&dir)).await?
 }
 
 fn mark(durable: &Durable, id: GroupId) -> PathBuf {

@@ -5,7 +5,7 @@
 
 use std::{
     fs::{self, File},
-    io::{self, Write},
+    io,
     path::Path,
 };
 
@@ -68,13 +68,7 @@ pub(super) fn store(
     out.put_slice(&seal);
     // A log makes its directory for its first record.
     fs::create_dir_all(directory)?;
-    let path = directory.join(FILE);
-    let temporary = path.with_extension("tmp");
-    let mut file = File::create(&temporary)?;
-    file.write_all(&out)?;
-    durable::sync_all(&file)?;
-    fs::rename(&temporary, &path)?;
-    durable::sync_directory(directory)?;
+    durable::replace(&directory.join(FILE), &out)?;
     waiting.remove_retired();
     Ok(())
 }

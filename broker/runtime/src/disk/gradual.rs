@@ -67,7 +67,7 @@ fn has_room(file: &File) -> bool {
 /// Leaves a file alone that has another name.
 fn shorten(file: &File, dir: &Path, mut rest: impl FnMut(Duration)) -> io::Result<()> {
     // Otherwise a power loss could bring the name back with a shorter file, which a start would take for a damaged log.
-    File::open(dir)?.sync_all()?;
+    durable::sync_directory(dir)?;
     let metadata = file.metadata()?;
     let mut bytes = metadata.len();
     while metadata.nlink() == 0 && bytes > 0 && has_room(file) {

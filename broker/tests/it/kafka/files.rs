@@ -231,7 +231,7 @@ async fn other_clients_are_served_after_one_disconnects_during_a_response() {
 async fn consumer_that_catches_up_gets_batches_that_were_read_ahead() {
     let (cluster, mut client, file) = filled(&[], 100).await;
     let stored = content(&file);
-    file.sync_all().unwrap();
+    durable::sync_all(&file).unwrap();
     if rustix::fs::fstatfs(&file).unwrap().f_type == 0x0102_1994 {
         return eprintln!("skipped: the temporary folder is a tmpfs");
     }

@@ -134,7 +134,7 @@ impl State {
         bytes.extend(crc(&bytes).to_be_bytes());
         let mut file = File::create(path)?;
         file.write_all(&bytes)?;
-        file.sync_all()?;
+        durable::sync_all(&file)?;
         path.parent().map_or(Ok(()), sync)
     }
 }
@@ -197,5 +197,5 @@ impl Folder {
 }
 
 pub(super) fn sync(path: &Path) -> io::Result<()> {
-    File::open(path)?.sync_all()
+    durable::sync_all(&File::open(path)?)
 }

@@ -16,7 +16,7 @@ fn cold(dir: &std::path::Path) -> (Arc<Segment>, Vec<u8>) {
     file.write_all_at(&content, 0).unwrap();
     file.set_modified(std::time::SystemTime::UNIX_EPOCH)
         .unwrap();
-    file.sync_all().unwrap();
+    durable::sync_all(&file).unwrap();
     forget(&file);
     segment.publish(SIZE as u64);
     (segment, content)

@@ -179,7 +179,7 @@ impl Receipts {
         let tree = Tree::open(&self.dir, &self.resources)?;
         // A snapshot will count on these directories.
         for dir in self.dir.ancestors().skip(1).take(4) {
-            std::fs::File::open(dir)?.sync_all()?;
+            durable::sync_directory(dir)?;
         }
         Ok(self.tree.get_or_init(|| tree))
     }

@@ -57,9 +57,9 @@ fn write(wal: &Path, copy: &Path, bytes_max: u64) -> io::Result<()> {
     fs::create_dir(copy)?;
     for name in names {
         fs::copy(wal.join(&name), copy.join(&name))?;
-        fs::File::open(copy.join(&name))?.sync_all()?;
+        durable::sync_all(&fs::File::open(copy.join(&name))?)?;
     }
-    fs::File::open(copy)?.sync_all()
+    durable::sync_directory(copy)
 }
 
 #[cfg(test)]
