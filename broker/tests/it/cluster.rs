@@ -102,15 +102,7 @@ impl Cluster {
         apart: &[usize],
         settings: &[&str],
     ) -> Self {
-        let address = own_address();
-        let mut cluster = Self {
-            data,
-            address,
-            voters: voters_at(address, 0..count),
-            settings: settings.iter().map(|s| (*s).to_owned()).collect(),
-            zones: usize::MAX,
-            brokers: (0..count).map(|_| None).collect(),
-        };
+        let mut cluster = Self::stopped(data, count, settings);
         for id in 0..count {
             if apart.contains(&id) {
                 cluster.start_process(id);
@@ -124,6 +116,19 @@ impl Cluster {
             assert_eq!(level, Levels::BUILD.max, "broker {id} serves too early");
         }
         cluster
+    }
+
+    /// As [`Cluster::start_in`], but no broker runs yet.
+    pub(crate) fn stopped(data: TempDir, count: usize, settings: &[&str]) -> Self {
+        let address = own_address();
+        Self {
+            data,
+            address,
+            voters: voters_at(address, 0..count),
+            settings: settings.iter().map(|s| (*s).to_owned()).collect(),
+            zones: usize::MAX,
+            brokers: (0..count).map(|_| None).collect(),
+        }
     }
 
     /// Whoever starts from now on is configured with these voters.

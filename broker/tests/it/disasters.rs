@@ -32,7 +32,7 @@ struct Scene {
 }
 
 /// Brokers in other processes announce nothing, so their state is polled.
-async fn until<T>(what: &str, mut found: impl AsyncFnMut() -> Option<T>) -> T {
+pub(crate) async fn until<T>(what: &str, mut found: impl AsyncFnMut() -> Option<T>) -> T {
     let deadline = Instant::now() + LONG;
     loop {
         if let Some(found) = found().await {

@@ -14,6 +14,7 @@ mod management;
 mod metadata;
 mod outage;
 mod parked;
+mod power_loss;
 mod qos;
 mod queue_moves;
 mod rebalance;

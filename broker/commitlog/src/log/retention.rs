@@ -8,7 +8,7 @@ use std::{
 
 use model::Offset;
 
-use super::Log;
+use super::{Log, files};
 use crate::{
     Error, Retention,
     segment::{Segment, scan},
@@ -160,7 +160,13 @@ impl Log {
         if offset <= start {
             return Ok(());
         }
+        let shared = self.shared();
+        let is_first = !shared.dir.join(files::LOG_START).exists();
         self.store_start(offset)?;
+        if is_first {
+            let synced = shared.disk.sync_directory(&shared.dir);
+            synced.map_err(Error::io("sync", &*shared.dir))?;
+        }
         let segments = self.shared().snapshot();
         let gone = segments
             .windows(2)

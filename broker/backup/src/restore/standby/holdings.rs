@@ -106,11 +106,14 @@ impl Shared {
 impl Holdings {
     fn new(restores: Restores) -> io::Result<Self> {
         let (own, folder) = (&restores.0, Folder::of(&restores.0.directory));
+        let logs = Followed::new(&own.directory, &own.config)?;
+        // This also makes the names of the standby's folder and of the partitions' folder durable.
+        durable::create_directory(&folder.spools())?;
         Ok(Self {
             held: State::read(&folder.held())?.map(Arc::new),
             fetched: State::read(&folder.fetched())?.map(Arc::new),
             has_leftovers: true,
-            logs: Followed::new(&own.directory, &own.config)?,
+            logs,
             machines: Machines::new(&own.directory, &own.queue_config),
             folder,
             restores,
