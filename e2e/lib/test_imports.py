@@ -8,8 +8,6 @@ from pathlib import Path
 
 E2E = Path(__file__).resolve().parent.parent
 SETS_PATH = re.compile(r"PYTHONPATH|sys\.path|spec_from_file_location")
-# It imports the object store through suites/backup.
-TOLERATED = {"scenarios/store.py"}
 
 
 def imported(text):
@@ -44,7 +42,7 @@ def violations(root):
 
 class Imports(unittest.TestCase):
     def test_this_tree(self):
-        self.assertEqual([line for line in violations(E2E) if line.split()[0] not in TOLERATED], [])
+        self.assertEqual(list(violations(E2E)), [])
 
     def test_each_way_into_another_suite_is_found(self):
         root = Path(self.enterContext(tempfile.TemporaryDirectory()))

@@ -3,15 +3,15 @@
 Writes the certificate and the keys into FOLDER, and prints both endpoints. The second proxy is away until a line arrives on
 standard input. At the end of the input it prints the counts of requests and faults."""
 
-import importlib
 import json
 import ssl
 import subprocess
 import sys
 from pathlib import Path
 
-sys.path.append(str(Path(__file__).resolve().parents[1] / "suites/backup"))
-servers, proxy = importlib.import_module("servers"), importlib.import_module("proxy")
+sys.path.append(str(Path(__file__).resolve().parents[1]))
+from lib.servers import object_stores, proxy
+
 FAULT_RATE = 0.02
 
 
@@ -28,9 +28,9 @@ def certify(address: str, folder: Path) -> ssl.SSLContext:
 
 
 def main(address: str, folder: Path) -> None:
-    (folder / "keys").write_text("".join(f"{name}={value}\n" for name, value in servers.S3_KEYS.items()))
+    (folder / "keys").write_text("".join(f"{name}={value}\n" for name, value in object_stores.S3_KEYS.items()))
     tls = certify(address, folder)
-    first, second = (proxy.Proxy(servers.seaweedfs(), tls, address) for _ in range(2))
+    first, second = (proxy.Proxy(object_stores.seaweedfs(), tls, address) for _ in range(2))
     first.rates = second.rates = dict.fromkeys(proxy.FAULTS, FAULT_RATE)
     second.is_away = True
     print(first.endpoint, second.endpoint, flush=True)
