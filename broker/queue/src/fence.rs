@@ -88,7 +88,10 @@ pub(crate) fn refuse(queue: QueueId, session: SessionKey, op: &Op, outbox: &mut 
                 Some((queue, Refusal::Unavailable)),
             );
         }
-        Op::Consume(_, call) => outbox.call(session, *call, Reply::Closed),
+        Op::Consume(resume, call) => {
+            let consumer = resume.consumer;
+            outbox.call(session, *call, Reply::Closed { consumer });
+        }
         _ => {}
     }
 }

@@ -292,7 +292,9 @@ pub enum Reply {
     /// The host has the queue, but cannot read its log.
     Crashed,
     /// The queue takes no consumer until its deletion is carried out or abandoned. Needs level 11.
-    Closed,
+    Closed {
+        consumer: u32,
+    },
 }
 
 /// What a queue holds now.

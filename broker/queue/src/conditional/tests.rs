@@ -88,6 +88,9 @@ async fn a_consumer_of_a_closed_queue_gets_the_outcome_of_the_deletion() {
                 .await
                 .map(|stats| stats.consumers);
             assert_eq!(consumers.unwrap_or_default(), 0);
+            for session in broker.queues.links.sessions() {
+                assert_eq!(session.resumes(false, |of| of.id == queue.id), []);
+            }
             if !is_abandoned {
                 drop(broker.metadata.submit(cleared.command.clone()).await);
             }

@@ -142,7 +142,10 @@ fn put_reply(out: &mut BytesMut, reply: &Reply) {
         Reply::NotFound => out.put_u8(8),
         Reply::Unavailable => out.put_u8(9),
         Reply::Crashed => out.put_u8(10),
-        Reply::Closed => out.put_u8(16),
+        Reply::Closed { consumer } => {
+            out.put_u8(16);
+            put_uint(out, u64::from(*consumer));
+        }
         Reply::Browsed(page) => {
             out.put_u8(13);
             put_uint(out, page.len() as u64);
@@ -291,7 +294,9 @@ fn reply(input: &mut Bytes) -> Result<Reply, Malformed> {
         8 => Reply::NotFound,
         9 => Reply::Unavailable,
         10 => Reply::Crashed,
-        16 => Reply::Closed,
+        16 => Reply::Closed {
+            consumer: uint32(input)?,
+        },
         13 => {
             let count = count(input)?;
             Reply::Browsed(deliveries(input, count)?)

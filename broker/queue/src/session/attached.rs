@@ -38,6 +38,8 @@ pub(super) struct Attached {
     is_converted: bool,
     /// Its consume has yet to be accepted.
     pub(super) is_attaching: bool,
+    /// A closed queue has refused its consume. A resume would attach it all the same.
+    pub(super) is_refused: bool,
 }
 
 /// Deliveries that are written, of which their host does not know that.
@@ -77,6 +79,7 @@ impl Attached {
             is_known: !moves,
             is_converted: false,
             is_attaching: !resume.holding,
+            is_refused: false,
             channel,
             queue,
             resume,
@@ -181,16 +184,12 @@ impl Attached {
     }
 
     pub(super) fn is_known(&self) -> bool {
-        self.is_known
+        self.is_known && !self.is_refused
     }
 
-    /// Its host has refused it for now. A resume would attach it all the same.
-    pub(super) fn was_refused(&mut self) {
-        self.is_known = false;
-    }
-
-    /// Returns the state for another consume after [`Self::was_refused`].
+    /// Returns the state for another consume after a refusal.
     pub(super) fn ask_again(&mut self) -> (Arc<Queue>, Resume) {
+        self.is_refused = false;
         self.is_known = !matches!(self.queue.kind, QueueKind::Quorum { .. });
         (self.queue.clone(), self.resume)
     }

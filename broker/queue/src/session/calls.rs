@@ -384,11 +384,10 @@ impl Entered {
     async fn answer_when_open(&self, mut call: Call) -> Result<Reply, TimedOut> {
         loop {
             match call.answer().await? {
-                Reply::Closed => self.change(Attached::was_refused),
+                Reply::Closed { .. } => sleep(CLOSED_INTERVAL).await,
                 reply => return Ok(reply),
-            };
-            sleep(CLOSED_INTERVAL).await;
-            let Some((queue, resume)) = self.change(Attached::ask_again) else {
+            }
+            let Some((queue, resume)) = self.ask_again() else {
                 return Ok(Reply::NotFound);
             };
             call = self.caller.call(&queue, |call| Op::Consume(resume, call));
@@ -396,9 +395,9 @@ impl Entered {
     }
 
     /// `None` if the consumer has left with its channel.
-    fn change<T>(&self, change: impl FnOnce(&mut Attached) -> T) -> Option<T> {
+    fn ask_again(&self) -> Option<(Arc<Queue>, Resume)> {
         let mut consumers = self.caller.shared.consumers.lock();
-        consumers.get_mut(&self.consumer.0).map(change)
+        consumers.get_mut(&self.consumer.0).map(Attached::ask_again)
     }
 
     /// By method, so that the whole of it moves into the future that calls this.

@@ -237,6 +237,15 @@ impl Shared {
                 }
                 true
             }
+            Response::Called {
+                reply: Reply::Closed { consumer },
+                ..
+            } => {
+                if let Some(attached) = consumers.get_mut(consumer) {
+                    attached.is_refused = true;
+                }
+                true
+            }
             Response::Called { call, reply } => {
                 if let Reply::Got(Some((delivered, _))) = reply
                     && let Some(getter) = self.mailbox.getter(*call)
