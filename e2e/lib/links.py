@@ -4,7 +4,7 @@ import json
 from collections.abc import Callable
 from typing import Any
 
-from confluent_kafka import ConsumerGroupTopicPartitions
+from confluent_kafka import ConsumerGroupTopicPartitions, KafkaError, KafkaException
 from confluent_kafka.admin import AdminClient
 from lib.wait import DEADLINE_S, until
 
@@ -54,5 +54,15 @@ class Link:
 def committed(side: Any, group: str) -> dict[tuple[str, int], int]:
     """Asks for all offsets of the group, which starts no copy of them."""
     admin = AdminClient(side.kafka)
-    listed = admin.list_consumer_group_offsets([ConsumerGroupTopicPartitions(group)])[group].result(DEADLINE_S)
+
+    def ask() -> Any:
+        try:
+            return admin.list_consumer_group_offsets([ConsumerGroupTopicPartitions(group)])[group].result(DEADLINE_S)
+        except KafkaException as error:
+            # librdkafka's admin client does not retry this answer.
+            if error.args[0].code() != KafkaError.COORDINATOR_LOAD_IN_PROGRESS:
+                raise
+            return None
+
+    listed = until("a loaded coordinator", ask)
     return {(of.topic, of.partition): of.offset for of in listed.topic_partitions}
