@@ -314,14 +314,26 @@ impl Formation {
     /// Votes if the log has come to the goal, durably. Otherwise waits a little. Returns whether nothing is left to do.
     async fn approach(&self, goal: Goal) -> io::Result<bool> {
         let mut metrics = self.raft.metrics();
-        let is_leaderless = metrics.borrow_and_update().current_leader.is_none();
         if self.store.last() < goal.last {
-            if is_leaderless {
-                let voters = self.members.borrow().voters.clone();
+            let voters = self.members.borrow().voters.clone();
+            // The others may take this broker for their leader, even if its older copy of the log names another.
+            let disclaiming = async {
                 network::disclaim(&self.mesh, self.group, &voters).await;
-            }
-            let changed = timeout(DISCLAIM_AGAIN, metrics.changed()).await;
-            return Ok(matches!(changed, Ok(Err(_))));
+                std::future::pending().await
+            };
+            let catching_up = async {
+                while self.store.last() < goal.last {
+                    if metrics.changed().await.is_err() {
+                        return true;
+                    }
+                }
+                false
+            };
+            return Ok(tokio::select! {
+                biased;
+                has_stopped = disclaiming => has_stopped,
+                has_stopped = timeout(DISCLAIM_AGAIN, catching_up) => has_stopped.unwrap_or(false),
+            });
         }
         self.store.sync().await?;
         self.forget_goal().await?;

@@ -45,7 +45,10 @@ async fn a_copy_that_returns_after_an_outage_rejoins_and_cuts_no_other_log() {
 #[tokio::test]
 async fn two_copies_do_not_outvote_the_running_broker() {
     let mut scene = with_copies(&[0, 1]).await;
-    scene.kill(&[0, 1]);
+    // The running broker then follows broker 1 in the queue's shard, and both copies name broker 0 as its leader.
+    scene.kill(&[0]);
+    scene.write(5).await;
+    scene.kill(&[1]);
     scene.restore(&[0, 1]);
     scene.start_brokers(&[0, 1]);
     restart_as_lost(&mut scene, &[0, 1]).await;
