@@ -243,7 +243,15 @@ func txnAdmin(p *Probe) {
 	t.write("write", topic, 0, "a")
 	describe := kmsg.NewPtrDescribeTransactionsRequest()
 	describe.TransactionalIDs = []string{t.name, p.Name("none"), ""}
-	p.Ask("describe", describe)
+	if described, ok := p.Ask("describe", describe).(*kmsg.DescribeTransactionsResponse); ok {
+		// A state with an error has the producer id 0, which must not get the alias of a cluster's first producer.
+		const unset = -2
+		for i, state := range described.TransactionStates {
+			if state.ErrorCode != 0 && state.ProducerID == 0 {
+				described.TransactionStates[i].ProducerID = unset
+			}
+		}
+	}
 	list := func(step string, change func(*kmsg.ListTransactionsRequest)) {
 		req := kmsg.NewPtrListTransactionsRequest()
 		req.TransactionalIDPattern = kmsg.StringPtr(p.Name(".*"))
