@@ -20,7 +20,7 @@ pub type Sessions<S> = BTreeMap<Arc<str>, <S as Source>::Session>;
 /// An action runs on the controller, with a current image. It must be repeatable, because the next controller gets an
 /// action that was not answered.
 pub trait Source: Send + Sync + 'static {
-    /// What the task of a link starts from. Another value replaces the task.
+    /// The input from which the task of a link starts. Another value replaces the task.
     type Session: Clone + PartialEq + Send + Sync;
 
     /// The source's own questions between brokers. Their service also carries `Status` and `Act`, so no variant has those names.

@@ -57,7 +57,7 @@ pub(super) struct Serving {
     fronts: JoinSet<()>,
 }
 
-/// What the steps of the start share.
+/// The parts that the steps of the start share.
 struct Starting {
     parts: Parts,
     base: Arc<broker_config::Config>,
