@@ -9,11 +9,13 @@
 //! DIR/compacted/    all of them, whole and synced     put in place by the next start
 //! DIR/compacted-to  below it each key is there once   0 when missing
 //! DIR/purged        see [`Purged`]                    moves in with the new segments
+//! DIR/inherited     see [`Inherited`]                 written before the copied batches
 //! ```
 //!
 //! [`Log::begin_compaction`]: crate::Log::begin_compaction
 //! [`Log::finish_compaction`]: crate::Log::finish_compaction
 
+mod inherited;
 pub(crate) mod install;
 mod markers;
 mod newest;
@@ -48,6 +50,7 @@ use crate::{
     descriptors::Closable,
     segment::{Segment, scan},
 };
+pub use inherited::Inherited;
 use newest::Newest;
 pub use purged::{PurgeLimit, Purged};
 

@@ -46,7 +46,7 @@ mod tail;
 pub use buffers::Buffers;
 pub use checkpoint::seal_of;
 pub use cleaning::{Cleaned, Cleaning, Needed, Reserve};
-pub use compaction::{Codec, Compacted, Compaction, Means, Policy, PurgeLimit, Purged};
+pub use compaction::{Codec, Compacted, Compaction, Inherited, Means, Policy, PurgeLimit, Purged};
 pub use config::{Config, Resources, Retention, Shutdown};
 pub use data_dir::{DataDir, LockError};
 pub use descriptors::Descriptors;

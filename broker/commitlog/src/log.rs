@@ -61,6 +61,7 @@ pub struct Log {
     /// The log is poisoned until [`Self::mend`] completes it.
     unfinished_truncation: Option<truncate::Truncation>,
     listed: SegmentList,
+    inherited: crate::Inherited,
     /// The newest timestamp of the active segment, while the log [is resting](Self::is_resting).
     resting_newest_ms: Option<i64>,
 }
@@ -109,6 +110,8 @@ impl Log {
             Purged::unknown(compacted_to, compacted.map(|segment| segment.size()).sum())
         });
         (shared.compacted_to, shared.purged) = (compacted_to.0.into(), purged.into());
+        let inherited = recovered.inherited.unwrap_or_default();
+        shared.inherited_to = inherited.compacted_to.0.into();
         Self {
             config,
             reader: Reader {
@@ -128,6 +131,7 @@ impl Log {
             to_retire: VecDeque::new(),
             unfinished_truncation: None,
             listed,
+            inherited,
             resting_newest_ms: None,
         }
     }

@@ -51,6 +51,8 @@ pub(crate) struct Shared {
     pub compacted_to: AtomicI64,
     /// Changes together with `segments`, under their lock.
     pub purged: RwLock<Purged>,
+    /// See [`crate::Inherited::compacted_to`].
+    pub inherited_to: AtomicI64,
     pub tail: Arc<RwLock<Tail>>,
     pub epochs: RwLock<Epochs>,
     /// The change of the epochs that their file has. Held while a sync runs.
@@ -118,6 +120,18 @@ impl Reader {
     /// See [`crate::Log::compacted_to`].
     pub fn compacted_to(&self) -> Offset {
         Offset(self.shared.compacted_to.load(Ordering::Acquire))
+    }
+
+    /// Records may be missing because later ones below this offset have their keys. This log or its source has removed them.
+    pub fn replaced_below(&self) -> Offset {
+        let inherited = Offset(self.shared.inherited_to.load(Ordering::Acquire));
+        inherited.max(self.compacted_to())
+    }
+
+    /// Whether this log is a copy that has not yet reached the end of its source's compacted part.
+    pub fn is_partial_copy(&self) -> bool {
+        let end = self.end_offset();
+        end.0 < self.shared.inherited_to.load(Ordering::Acquire) && self.start_offset() < end
     }
 
     /// It describes the batches of a read if it is the same before and after that read.

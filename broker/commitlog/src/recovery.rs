@@ -42,6 +42,7 @@ pub struct Recovered {
     /// A crash has interrupted the emptying of the log.
     pub(crate) was_emptying: bool,
     pub(crate) purged: Option<crate::Purged>,
+    pub(crate) inherited: Option<crate::Inherited>,
 }
 
 pub(crate) fn open(
@@ -78,6 +79,10 @@ pub(crate) fn open(
     recovered.purged = contents.purged(&dir);
     if recovered.purged.is_none() && contents.has(files::PURGED) {
         recovered.damaged_files.push(files::PURGED);
+    }
+    recovered.inherited = contents.inherited(&dir);
+    if recovered.inherited.is_none() && contents.has(files::INHERITED) {
+        recovered.damaged_files.push(files::INHERITED);
     }
     if segments.is_empty() {
         segments.push(Segment::create(
@@ -174,6 +179,7 @@ pub(crate) fn share(
         compactions: AtomicU64::new(0),
         compacted_to: AtomicI64::new(0),
         purged: RwLock::default(),
+        inherited_to: AtomicI64::new(0),
         tail: config.resources.tail.tail(config.tail_bytes_max),
         epochs: RwLock::new(epochs),
         stored_epochs: Mutex::new(0),

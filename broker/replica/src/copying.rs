@@ -78,7 +78,15 @@ impl Local {
     /// Whether the answer removes records from the end of this log.
     pub fn is_cut_by(&self, answer: &Answer) -> bool {
         match answer {
-            Answer::Records { gaps, .. } => self.may_miss(gaps.purged),
+            Answer::Records {
+                gaps,
+                high_watermark,
+                batches,
+                ..
+            } => {
+                self.may_miss(gaps.purged)
+                    || self.misses_replacements(gaps, *high_watermark, !batches.is_empty())
+            }
             Answer::Diverging { .. } | Answer::Reset { .. } => true,
         }
     }
@@ -113,12 +121,13 @@ impl Local {
         for run in runs {
             batches.extend(batch::split(run)?);
         }
-        if !batches.is_empty() {
+        if let Some(first) = batches.first() {
             for batch in &batches {
                 batch.verify_crc()?;
             }
             self.begin_with(&batches)?;
             self.inherit_purges(gaps.purged)?;
+            self.inherit_compaction(gaps, first.header.leader_epoch)?;
             batches = gaps.with_epoch_starts(batches, self.log.end_offset());
             let run: Vec<Bytes> = batches.iter().map(|b| detached(&b.bytes)).collect();
             if batches.iter().any(|batch| batch.header.is_held()) {
@@ -162,7 +171,8 @@ impl Local {
         let end = self.log.end_offset();
         let own = self.reader.epoch_end(known.0);
         let to = divergence::cut_to(known, own, end);
-        if self.is_compacted_beyond(to) {
+        // Only an unclean election cuts so far.
+        if self.log.needs_records_from(to) {
             return self.copy_again(self.log.start_offset().min(to), now_ms);
         }
         tracing::info!(

@@ -6,7 +6,7 @@
 #[cfg(test)]
 mod tests;
 
-use commitlog::{Error, Purged, Reader};
+use commitlog::{Error, Inherited, Purged, Reader};
 use model::batch::{Batch, Builder, Kept};
 use model::{Epoch, Offset};
 
@@ -15,7 +15,7 @@ use crate::Local;
 /// The facts about a leader's log that its batches do not show. A leader of an older release sends the default.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Gaps {
-    /// See [`commitlog::Log::compacted_to`].
+    /// See [`Reader::replaced_below`].
     pub compacted_to: Offset,
     /// Of the log from which the batches were read.
     pub purged: Purged,
@@ -27,9 +27,15 @@ impl Gaps {
     /// For an answer without batches.
     pub(crate) fn without_batches(reader: &Reader) -> Self {
         Self {
-            compacted_to: reader.compacted_to(),
+            compacted_to: reader.replaced_below(),
             ..Self::default()
         }
+    }
+
+    /// The epoch of the leader's last record below `offset`, if that epoch begins at the follower's end or later.
+    fn epoch_below(&self, offset: Offset) -> Option<Epoch> {
+        let last = self.epochs.iter().rfind(|(_, start)| *start < offset);
+        last.map(|(epoch, _)| *epoch)
     }
 
     /// Puts an empty batch at each start of an epoch that lies in a gap before one of `batches`.
@@ -76,15 +82,63 @@ impl Local {
     }
 
     /// The records from the log's end on will have no purged gaps, although the log's former source had some there.
-    pub(crate) fn end_purges(&mut self) -> Result<(), Error> {
+    fn end_purges(&mut self) -> Result<(), Error> {
         let own = self.reader.purged();
         let below = own.below.min(self.log.end_offset());
         self.log.set_purged(Purged { below, ..own })
     }
 
-    /// Whether a cut at `offset` removes records that have replaced others. Only an unclean election cuts so far.
-    pub(crate) fn is_compacted_beyond(&self, offset: Offset) -> bool {
-        offset < self.log.compacted_to().max(self.reader.purged().below)
+    /// Whether this log lacks records whose replacements the leader has lost in an unclean election.
+    ///
+    /// Compaction reads only committed records. So any other leader has committed the same records up to the source's offset.
+    pub(crate) fn misses_replacements(
+        &self,
+        gaps: &Gaps,
+        high_watermark: Offset,
+        has_batches: bool,
+    ) -> bool {
+        let source = self.log.inherited();
+        // The watermark of a new leader can lag behind its compacted part.
+        let committed = high_watermark.max(gaps.compacted_to);
+        // Only an answer with batches lists the epochs.
+        let epoch = || (gaps.epoch_below(source.compacted_to)).or(self.reader.latest_epoch());
+        self.reader.is_partial_copy()
+            && (committed < source.compacted_to || (has_batches && epoch() != Some(source.epoch)))
+    }
+
+    /// Precedes the append of the leader's batches, of which the first has `first_epoch`.
+    pub(crate) fn inherit_compaction(
+        &mut self,
+        gaps: &Gaps,
+        first_epoch: Epoch,
+    ) -> Result<(), Error> {
+        let (start, end) = (self.log.start_offset(), self.log.end_offset());
+        let own = self.log.inherited().compacted_to;
+        if start == end && own > gaps.compacted_to {
+            // A crash has prevented the append for which that value was stored.
+            self.log.set_inherited(Inherited::default())?;
+        }
+        if gaps.compacted_to <= end || (start < end && gaps.compacted_to <= own) {
+            return Ok(());
+        }
+        let epoch = gaps.epoch_below(gaps.compacted_to);
+        let own_epoch = self.reader.latest_epoch().filter(|_| start < end);
+        self.log.set_inherited(Inherited {
+            compacted_to: gaps.compacted_to,
+            epoch: epoch.or(own_epoch).unwrap_or(first_epoch),
+        })
+    }
+
+    /// A partial copy that becomes the leader defines the partition's records, so it lacks none.
+    pub(crate) fn end_copy(&mut self) -> Result<(), Error> {
+        let end = self.log.end_offset();
+        if end < self.log.inherited().compacted_to {
+            self.log.set_inherited(Inherited {
+                compacted_to: end,
+                epoch: self.reader.latest_epoch().unwrap_or_default(),
+            })?;
+        }
+        self.end_purges()
     }
 }
 

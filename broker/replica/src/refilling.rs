@@ -89,7 +89,7 @@ impl Local {
         }
         if agreed.leader_epoch > known.0 {
             let adopted = self.adopt_store(now_ms);
-            let adopted = adopted.and_then(|refills| self.end_purges().map(|()| refills));
+            let adopted = adopted.and_then(|refills| self.end_copy().map(|()| refills));
             refills = adopted.unwrap_or_else(|error| {
                 effects.extend(self.fail(&error, now_ms));
                 false

@@ -97,11 +97,15 @@ impl Standing {
     /// answers for what is on its disk alone.
     pub fn of(reader: &Reader, epoch: Epoch, synced_only: bool) -> Self {
         let next = reader.end_offset();
-        let held = if synced_only {
+        let mut held = if synced_only {
             reader.synced_offset().min(next)
         } else {
             next
         };
+        if reader.is_partial_copy() {
+            // A leader from an unclean election may end here too. It must not add this replica to the ISR.
+            held = held.min(Offset(next.0 - 1));
+        }
         Self {
             epoch,
             partition_epoch: None,
@@ -161,7 +165,7 @@ pub fn look_by(
             log_start: start,
             batches,
             gaps: Gaps {
-                compacted_to: reader.compacted_to(),
+                compacted_to: reader.replaced_below(),
                 purged,
                 epochs: reader.epochs_from(from),
             },

@@ -11,7 +11,7 @@ use model::Offset;
 use super::{Log, files};
 use crate::{
     Error, checkpoint,
-    compaction::{Compacted, Compaction, Policy, PurgeLimit, Purged, install},
+    compaction::{Compacted, Compaction, Inherited, Policy, PurgeLimit, Purged, install},
     segment::{Segment, scan},
 };
 
@@ -146,6 +146,8 @@ impl Log {
         self.lock_tail().drop_below(done.clean_to);
         let segments = self.shared().segments.write();
         let mut segments = segments.unwrap_or_else(PoisonError::into_inner);
+        // Before a reader can see the new segments.
+        (self.shared().compacted_to).fetch_max(done.clean_to.0, Ordering::Release);
         segments.splice(first..first + count, new);
         if let Some((_, purged)) = done.purged {
             self.show_purged(purged);
@@ -188,6 +190,28 @@ impl Log {
         let stored = purged.store(&*shared.disk, &shared.dir);
         stored.map_err(Error::io("write", shared.dir.join(files::PURGED)))?;
         self.show_purged(purged);
+        Ok(())
+    }
+
+    /// The compaction of the log's source, as [`Self::set_inherited`] has stored it.
+    pub fn inherited(&self) -> Inherited {
+        self.inherited
+    }
+
+    /// For a log that copies another. Durable when it returns. Emptying the log resets the value.
+    ///
+    /// # Errors
+    /// [`Error::Io`]. The old value then stays.
+    pub fn set_inherited(&mut self, inherited: Inherited) -> Result<(), Error> {
+        if inherited == self.inherited {
+            return Ok(());
+        }
+        self.active.make()?;
+        let shared = self.shared();
+        let stored = inherited.store(&*shared.disk, &shared.dir);
+        stored.map_err(Error::io("write", shared.dir.join(files::INHERITED)))?;
+        (shared.inherited_to).store(inherited.compacted_to.0, Ordering::Release);
+        self.inherited = inherited;
         Ok(())
     }
 

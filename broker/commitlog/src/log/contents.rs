@@ -10,7 +10,7 @@ use std::{
 use model::Offset;
 
 use super::files;
-use crate::{Config, Purged, checkpoint, segment::Segment};
+use crate::{Config, Inherited, Purged, checkpoint, segment::Segment};
 
 #[derive(Debug, Default)]
 pub(crate) struct Contents {
@@ -69,6 +69,11 @@ impl Contents {
     /// `None` if the file is missing or damaged.
     pub(crate) fn purged(&self, dir: &Path) -> Option<Purged> {
         self.has(files::PURGED).then(|| Purged::load(dir))?
+    }
+
+    /// `None` if the file is missing or damaged.
+    pub(crate) fn inherited(&self, dir: &Path) -> Option<Inherited> {
+        self.has(files::INHERITED).then(|| Inherited::load(dir))?
     }
 
     pub(crate) fn found_segments(&self, dir: &Arc<Path>, config: &Config) -> Vec<Arc<Segment>> {

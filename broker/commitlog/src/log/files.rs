@@ -11,6 +11,8 @@ pub(crate) const LOG_START: &str = "log-start";
 pub(crate) const COMPACTED_TO: &str = "compacted-to";
 /// Exists while a compacted log is being emptied.
 pub(crate) const EMPTYING: &str = "emptying";
+/// See [`crate::Inherited`].
+pub(crate) const INHERITED: &str = "inherited";
 /// See [`crate::Purged`].
 pub(crate) const PURGED: &str = "purged";
 /// Base offsets of segments that must exist.

@@ -66,13 +66,14 @@ impl Log {
             epochs.assign(epoch, Offset(summary.try_get_i64().ok()?));
         }
         let (_, active) = contents.segments.last()?;
-        let purged = contents.purged(dir);
+        let (purged, inherited) = (contents.purged(dir), contents.inherited(dir));
         let dir: Arc<Path> = dir.into();
         let segments = contents.found_segments(&dir, config);
         let shared = recovery::share(dir, config, segments, epochs, start..end, (end, indexed));
         let recovered = Recovered {
             compacted_to,
             purged,
+            inherited,
             ..Recovered::default()
         };
         let mut log = Self::assemble(shared, config.clone(), SegmentList::default(), &recovered);

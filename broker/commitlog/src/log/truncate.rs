@@ -52,6 +52,11 @@ impl Log {
         })
     }
 
+    /// Whether compaction has removed earlier records for the sake of records at `offset` or later.
+    pub fn needs_records_from(&self, offset: Offset) -> bool {
+        offset < self.reader.replaced_below().max(self.reader.purged().below)
+    }
+
     /// `None` if the log has no record at `offset` or later.
     fn plan_truncation(&self, offset: Offset) -> Result<Option<Truncation>, Error> {
         self.check_poison()?;
@@ -119,12 +124,13 @@ impl Log {
         self.active.make()?;
         let marker = self.shared().dir.join(files::EMPTYING);
         // A prefix of a compacted log lacks the records that its removed end has replaced. So the next opening must finish.
-        if self.compacted_to().max(self.reader.purged().below) > self.start_offset() {
+        if self.needs_records_from(self.start_offset()) {
             self.unfinished_truncation = Some(Truncation::Reset(offset));
             fs::write(&marker, []).map_err(Error::io("create", &marker))?;
             self.sync_own_directory()?;
         }
         self.lower_compacted_to(Offset(0))?;
+        self.set_inherited(crate::Inherited::default())?;
         self.lower_recovery_point(Offset(0))?;
         self.unfinished_truncation = Some(Truncation::Reset(offset));
         self.lock_tail().clear();

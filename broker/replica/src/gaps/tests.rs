@@ -327,6 +327,88 @@ fn after_an_unclean_election_a_replica_gets_back_the_records_that_it_had_compact
     assert_eq!(former.values(), "a=1 b=1");
 }
 
+/// The first node has `a=1 b=1`. The second leads, and has replaced `a` and compacted since.
+fn with_replaced_value() -> (Node, Node) {
+    let (mut leader, mut behind) = (Node::new(1), Node::new(2));
+    leader.put("a", Some("1"));
+    leader.put("b", Some("1"));
+    behind.catch_up(&leader);
+    leader.put("a", Some("2"));
+    leader.compact_at(Room::Enough, &[0]);
+    (behind, leader)
+}
+
+/// A copy of the compacted log that has only `b`.
+fn partial_copy(leader: &Node) -> Node {
+    let mut copy = Node::new(3);
+    while copy.values().is_empty() {
+        copy.fetch(leader).unwrap();
+    }
+    assert_eq!(copy.values(), "b=1");
+    copy.restart(&[])
+}
+
+#[test]
+fn after_an_unclean_election_a_replica_gets_the_records_that_its_source_had_compacted() {
+    let (mut elected, leader) = with_replaced_value();
+    let mut copy = Node::new(3);
+    copy.catch_up(&leader);
+    let mut copy = copy.restart(&[]);
+    for node in [&mut copy, &mut elected] {
+        node.assign(led_by(2, 1));
+    }
+    elected.go_on();
+    copy.catch_up(&elected);
+    assert_eq!(copy.values(), "a=1 b=1");
+}
+
+#[test]
+fn a_partial_copy_starts_over_at_a_leader_that_has_lost_the_replacing_records() {
+    // The second leader's log reaches beyond the compacted part, with other records.
+    for fillers in [1, 10] {
+        let (mut elected, leader) = with_replaced_value();
+        let mut copy = partial_copy(&leader);
+        for node in [&mut copy, &mut elected] {
+            node.assign(led_by(2, 1));
+        }
+        let standing = Standing::of(&copy.local.reader, Epoch(1), false);
+        assert_eq!(standing.position.next, elected.local.log.end_offset());
+        assert!(standing.position.held < standing.position.next);
+        (0..fillers).for_each(|_| elected.put("filler", Some("3")));
+        assert_eq!(copy.catch_up(&elected), 1);
+        assert_eq!(copy.values(), "a=1 b=1");
+    }
+}
+
+#[test]
+fn a_partial_copy_goes_on_after_a_clean_election() {
+    let (mut elected, leader) = with_replaced_value();
+    elected.catch_up(&leader);
+    let mut copy = partial_copy(&leader);
+    for node in [&mut copy, &mut elected] {
+        node.assign(led_by(2, 1));
+    }
+    elected.go_on();
+    assert_eq!(copy.catch_up(&elected), 0);
+    assert_eq!(copy.values(), "a=2 b=1");
+}
+
+#[test]
+fn a_partial_copy_that_has_led_is_only_truncated_like_any_other_log() {
+    let (_, leader) = with_replaced_value();
+    let (mut copy, mut follower) = (partial_copy(&leader), Node::new(2));
+    for node in [&mut copy, &mut follower] {
+        node.assign(led_by(3, 1));
+    }
+    follower.catch_up(&copy);
+    copy.put("c", Some("lost"));
+    for node in [&mut copy, &mut follower] {
+        node.assign(led_by(2, 2));
+    }
+    assert_eq!(copy.fetch(&follower), Some(true));
+    assert_eq!(copy.values(), "b=1");
+}
+
 #[test]
 fn a_follower_gets_the_starts_of_epochs_whose_first_batches_are_gone() {
     let at = |offset, epoch| {
