@@ -9,7 +9,7 @@ use uuid::Uuid;
 
 use crate::codec::{self, Malformed};
 use crate::outbox::Outbox;
-use crate::protocol::{Op, QueueId, Refusal, Reply, SessionKey, Stats};
+use crate::protocol::{Op, QueueId, Refusal, Reply, Response, SessionKey, Stats};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct DeletionFence {
@@ -48,6 +48,8 @@ impl DeletionFence {
         match op {
             Op::Publish { .. } => self.conditions.if_empty,
             Op::Consume(..) => self.conditions.if_unused,
+            // The closed queue has no consumer, so this resume would attach one.
+            Op::Resume(resume, _) => self.conditions.if_unused && !resume.holding,
             _ => false,
         }
     }
@@ -91,6 +93,13 @@ pub(crate) fn refuse(queue: QueueId, session: SessionKey, op: &Op, outbox: &mut 
         Op::Consume(resume, call) => {
             let consumer = resume.consumer;
             outbox.call(session, *call, Reply::Closed { consumer });
+        }
+        Op::Resume(resume, _) => {
+            let cancelled = Response::Cancelled {
+                consumer: resume.consumer,
+                by_client: false,
+            };
+            outbox.push(session, cancelled);
         }
         _ => {}
     }

@@ -38,8 +38,10 @@ pub(super) struct Attached {
     is_converted: bool,
     /// Its consume has yet to be accepted.
     pub(super) is_attaching: bool,
-    /// A closed queue has refused its consume. A resume would attach it all the same.
-    pub(super) is_refused: bool,
+    /// A closed queue has refused its consume. That queue would cancel it at a resume.
+    is_refused: bool,
+    /// Its host has been sent a resume.
+    is_resumed: bool,
 }
 
 /// Deliveries that are written, of which their host does not know that.
@@ -80,6 +82,7 @@ impl Attached {
             is_converted: false,
             is_attaching: !resume.holding,
             is_refused: false,
+            is_resumed: false,
             channel,
             queue,
             resume,
@@ -187,6 +190,17 @@ impl Attached {
         self.is_known && !self.is_refused
     }
 
+    /// A closed queue has refused the consume. Returns whether it may be repeated, which a resume on its way would upset.
+    pub(super) fn refuse(&mut self) -> bool {
+        self.is_refused = true;
+        !self.is_resumed
+    }
+
+    /// The front has no consumer yet, and would take a cancel for a consume-ok.
+    pub(super) fn is_refused(&self) -> bool {
+        self.is_refused
+    }
+
     /// Returns the state for another consume after a refusal.
     pub(super) fn ask_again(&mut self) -> (Arc<Queue>, Resume) {
         self.is_refused = false;
@@ -201,6 +215,7 @@ impl Attached {
     }
 
     pub(super) fn resume(&mut self, fenced: bool) -> Op {
+        self.is_resumed = true;
         if fenced {
             self.resume.token = self.resume.token.wrapping_add(1).max(1);
             self.change_host(Host::Nobody);

@@ -231,22 +231,22 @@ impl Shared {
             {
                 false
             }
+            Response::Cancelled {
+                consumer,
+                by_client: false,
+            } if consumers.get(consumer).is_some_and(Attached::is_refused) => false,
             Response::Cancelled { consumer, .. } | Response::TimedOut { consumer, .. } => {
                 if let Some(attached) = consumers.get_mut(consumer) {
                     attached.end();
                 }
                 true
             }
-            Response::Called {
-                reply: Reply::Closed { consumer },
-                ..
-            } => {
-                if let Some(attached) = consumers.get_mut(consumer) {
-                    attached.is_refused = true;
-                }
-                true
-            }
             Response::Called { call, reply } => {
+                if let Reply::Closed { consumer } = reply
+                    && consumers.get_mut(consumer).is_some_and(|c| !c.refuse())
+                {
+                    *reply = Reply::Unavailable;
+                }
                 if let Reply::Got(Some((delivered, _))) = reply
                     && let Some(getter) = self.mailbox.getter(*call)
                     && let Some(attached) = consumers.get_mut(&getter)
