@@ -47,14 +47,10 @@ class Runner(unittest.TestCase):
         self.assertIn("hello", output)
         self.assertTrue(output.rstrip().endswith("failed: e2e/suites/reader/run"), output)
 
-    def test_a_second_try_is_named(self):
-        code, output = self.run_steps(self.suite("flaky", "! mkdir tried"), TRIES="2")
-        self.assertEqual(code, 0)
-        self.assertIn("passed only at a second try: e2e/suites/flaky/run", output)
-
-    def test_the_first_tier_has_no_second_try(self):
-        self.suite("python", "! mkdir tried")
-        self.assertEqual(self.run_steps("protocols", TRIES="2")[0], 1)
+    def test_no_step_has_a_second_try(self):
+        self.suite("python", "! mkdir tried-first")
+        for step in ("protocols", self.suite("flaky", "! mkdir tried")):
+            self.assertEqual(self.run_steps(step)[0], 1)
 
     def test_a_step_that_hangs_fails_at_the_limit(self):
         self.assertEqual(self.run_steps(self.suite("stuck", "exec sleep infinity"), SUITE_LIMIT="0.1s")[0], 1)
