@@ -162,7 +162,7 @@ def test_local_mode_serves_published_ports_and_warns_of_what_is_open(start: Star
 
 @pytest.mark.parametrize("protocol", ["AMQP", "Kafka"])
 def test_a_client_that_connects_at_once_gets_its_first_message_acknowledged(start: Start, protocol: str) -> None:
-    """Prints the time from the start of the container, for docs/measurements.md."""
+    """Prints the time from the start of the container."""
     container = start("a")
     until("the port", lambda: container.is_open(5672 if protocol == "AMQP" else 9092))
     if protocol == "AMQP":

@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-var measures = flag.Bool("measure", false, "runs the measurements of docs/measurements.md")
+var measures = flag.Bool("measure", false, "runs the measurements that e2e/peers/README.md lists")
 
 func newMeasurement(t *testing.T, name string) *scene {
 	if !*measures {
