@@ -1,11 +1,8 @@
 """A local cluster with many queues, topics and groups, for `scale` and `idle-cost`."""
 
 import argparse
-import base64
 import contextlib
-import http.client
 import json
-import os
 import socket
 import struct
 import subprocess
@@ -14,18 +11,19 @@ import tempfile
 import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from typing import Any
 
 sys.path.append(str(Path(__file__).resolve().parents[1]))
+from lib import api
 from lib import cluster as local_mode
+from lib.cluster import Local
+from lib.ports import HOST
 from lib.program import binary
 from lib.wait import DEADLINE_S, until
 
 ROOT = Path(__file__).resolve().parents[2]
-HOST = "127.0.0.1"
-KAFKA, AMQP, ADMIN, MANAGEMENT = 9092, 5672, 9644, 15672
 QUEUES_PER_EXCHANGE = 100
 # A broker carries out the commits of one connection in turn.
 COMMITTERS = 64
@@ -54,77 +52,54 @@ def generator(name: str, *words: object) -> Any:
     return result
 
 
-@dataclass
-class Cluster:
-    local: local_mode.Local
-    brokers: int
-    offset: int
+def fill(cluster: Local, count: int) -> None:
+    """Creates empty classic queues with a binding each, topics with one replica, and groups with one commit."""
+    began = time.monotonic()
+    with ThreadPoolExecutor(16) as pool:
+        starts = range(0, count, QUEUES_PER_EXCHANGE)
+        list(pool.map(partial(declare, cluster), (range(start, min(count, start + QUEUES_PER_EXCHANGE)) for start in starts)))
+    generator("kbench", "topics", "-brokers", cluster.brokers[0].address("KAFKA"), "-prefix", "topic", "-count", count, "-partitions", 1, "-rf", 1,
+              "-per-request", 2000)
+    topics = [topic["name"] for topic in cluster.admin("GET", "topics") if topic["name"].startswith("topic")]
+    pending = {f"group-{number}": topic for number, topic in enumerate(topics)}
+    until("the commits", lambda: commit(cluster, pending))
+    print(f"created {count} each of queues, topics and groups in {time.monotonic() - began:.1f} s", file=sys.stderr)
 
-    def address(self, port: int) -> str:
-        return f"{HOST}:{port + self.offset}"
 
-    def request(self, port: int, path: str, headers: dict[str, str], body: str | None = None) -> tuple[http.client.HTTPResponse, bytes]:
-        """A GET, or a POST of `body`. Follows no redirect."""
-        with contextlib.closing(http.client.HTTPConnection(self.address(port), timeout=DEADLINE_S)) as connection:
-            connection.request("GET" if body is None else "POST", path, body, headers)
-            response = connection.getresponse()
-            content = response.read()
-        if response.status >= 400:
-            sys.exit(f"{path}: {response.status} {content[:300]!r}")
-        return response, content
+def declare(cluster: Local, numbers: range) -> None:
+    exchange, queues = f"exchange-{numbers.start}", [f"queue-{number}" for number in numbers]
+    durable = {"vhost": "/", "durable": True, "auto_delete": False, "arguments": {}}
+    binding = {"vhost": "/", "source": exchange, "destination_type": "queue", "arguments": {}}
+    definitions = {
+        "exchanges": [{**durable, "name": exchange, "type": "direct"}],
+        "queues": [{**durable, "name": queue} for queue in queues],
+        "bindings": [{**binding, "destination": queue, "routing_key": queue} for queue in queues],
+    }
+    home = cluster.brokers[numbers.start // QUEUES_PER_EXCHANGE % len(cluster.brokers)]
+    api.management(home.ports["MANAGEMENT"], "POST", "definitions", definitions)
 
-    def admin(self, path: str) -> Any:
-        return json.loads(self.request(ADMIN, path, {})[1])
 
-    def resident_mib(self) -> list[float]:
-        return [int(Path(f"/proc/{pid}/statm").read_text().split()[1]) * os.sysconf("SC_PAGE_SIZE") / 2**20 for pid in self.local.pids()]
+def commit(cluster: Local, pending: dict[str, str]) -> bool:
+    """Offers each group's commit to every broker, and removes the accepted ones. A client library needs a client for each group."""
+    commits = list(pending.items())
+    shares = [dict(commits[start::COMMITTERS]) for start in range(min(COMMITTERS, len(commits)))]
+    pending.clear()
+    with ThreadPoolExecutor(COMMITTERS) as pool:
+        for refused in pool.map(partial(offer, cluster), shares):
+            pending.update(refused)
+    return not pending
 
-    def fill(self, count: int) -> None:
-        """Creates empty classic queues with a binding each, topics with one replica, and groups with one commit."""
-        began = time.monotonic()
-        with ThreadPoolExecutor(16) as pool:
-            starts = range(0, count, QUEUES_PER_EXCHANGE)
-            list(pool.map(self.declare, (range(start, min(count, start + QUEUES_PER_EXCHANGE)) for start in starts)))
-        generator("kbench", "topics", "-brokers", self.address(KAFKA), "-prefix", "topic", "-count", count, "-partitions", 1, "-rf", 1,
-                  "-per-request", 2000)
-        topics = [topic["name"] for topic in self.admin("/v1/topics") if topic["name"].startswith("topic")]
-        pending = {f"group-{number}": topic for number, topic in enumerate(topics)}
-        until("the commits", lambda: self.commit(pending))
-        print(f"created {count} each of queues, topics and groups in {time.monotonic() - began:.1f} s", file=sys.stderr)
 
-    def declare(self, numbers: range) -> None:
-        exchange, queues = f"exchange-{numbers.start}", [f"queue-{number}" for number in numbers]
-        durable = {"vhost": "/", "durable": True, "auto_delete": False, "arguments": {}}
-        binding = {"vhost": "/", "source": exchange, "destination_type": "queue", "arguments": {}}
-        definitions = {
-            "exchanges": [{**durable, "name": exchange, "type": "direct"}],
-            "queues": [{**durable, "name": queue} for queue in queues],
-            "bindings": [{**binding, "destination": queue, "routing_key": queue} for queue in queues],
-        }
-        headers = {"Authorization": "Basic " + base64.b64encode(b"guest:guest").decode(), "Content-Type": "application/json"}
-        home = numbers.start // QUEUES_PER_EXCHANGE % self.brokers
-        self.request(MANAGEMENT + home, "/api/definitions", headers, json.dumps(definitions))
-
-    def commit(self, pending: dict[str, str]) -> bool:
-        """Offers each group's commit to every broker, and removes the accepted ones. A client library needs a client for each group."""
-        commits = list(pending.items())
-        shares = [dict(commits[start::COMMITTERS]) for start in range(min(COMMITTERS, len(commits)))]
-        pending.clear()
-        with ThreadPoolExecutor(COMMITTERS) as pool:
-            for refused in pool.map(self.offer, shares):
-                pending.update(refused)
-        return not pending
-
-    def offer(self, commits: dict[str, str]) -> dict[str, str]:
-        """Returns the commits that no broker has accepted."""
-        for broker in range(self.brokers):
-            with socket.create_connection((HOST, KAFKA + self.offset + broker), DEADLINE_S) as connection:
-                # The first such request creates the offsets topic.
-                pipelined(connection, FIND_COORDINATOR, 0, [string("group-0")])
-                answers = pipelined(connection, OFFSET_COMMIT, 2, [commit_of_zero(*commit) for commit in commits.items()])
-            # An answer ends with its error code.
-            commits = dict(commit for commit, answer in zip(commits.items(), answers, strict=True) if not answer.endswith(b"\0\0"))
-        return commits
+def offer(cluster: Local, commits: dict[str, str]) -> dict[str, str]:
+    """Returns the commits that no broker has accepted."""
+    for broker in cluster.brokers:
+        with socket.create_connection((HOST, broker.ports["KAFKA"]), DEADLINE_S) as connection:
+            # The first such request creates the offsets topic.
+            pipelined(connection, FIND_COORDINATOR, 0, [string("group-0")])
+            answers = pipelined(connection, OFFSET_COMMIT, 2, [commit_of_zero(*commit) for commit in commits.items()])
+        # An answer ends with its error code.
+        commits = dict(commit for commit, answer in zip(commits.items(), answers, strict=True) if not answer.endswith(b"\0\0"))
+    return commits
 
 
 def string(text: str) -> bytes:
@@ -144,13 +119,12 @@ def pipelined(connection: socket.socket, api: int, version: int, bodies: list[by
 
 
 @contextlib.contextmanager
-def running(flags: argparse.Namespace, console: str) -> Iterator[Cluster]:
+def running(flags: argparse.Namespace, console: str) -> Iterator[Local]:
     """A filled cluster with `millrace.console` set so. The binary is MILLRACE, or else a release build of this checkout."""
     spec = {"replicas": flags.brokers, "storage": {"size": "10Gi"}, "config": {"millrace.console": console}}
     with tempfile.TemporaryDirectory() as folder:
         manifest = Path(folder, "cluster.yaml")
         manifest.write_text(json.dumps({"apiVersion": "millrace.dev/v1alpha1", "kind": "BrokerCluster", "metadata": {"name": "main"}, "spec": spec}))
-        with local_mode.running(binary("release"), Path(folder, "data"), "-f", manifest) as local:
-            cluster = Cluster(local, flags.brokers, local.offset)
-            cluster.fill(flags.objects)
+        with local_mode.running(binary("release"), Path(folder, "data"), "-f", manifest) as cluster:
+            fill(cluster, flags.objects)
             yield cluster

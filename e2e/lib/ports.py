@@ -24,8 +24,8 @@ OFFSETS = range(6000, 16_200, BROKERS_MAX)
 POOLS = range(2000, 5600, 200)
 # The stored data of the releases names the ports of these offsets.
 RELEASED_OFFSETS = (13_800, 13_810)
-# The ports of the scripts in e2e/peers.
-FIXED = (range(21_080, 21_200), range(23_090, 23_700), range(24_360, 24_370), range(26_670, 26_880))
+# The ports of Kafka and RabbitMQ under the scripts in e2e/peers/bin.
+FIXED = (range(21_080, 21_200), range(23_090, 23_200), range(24_360, 24_370), range(26_670, 26_880))
 
 
 def is_free(port: int) -> bool:

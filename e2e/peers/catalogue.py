@@ -7,6 +7,8 @@ from typing import Any
 
 import amqp10_rows
 import coordinators
+import feature_costs
+import figures
 import kafka_tools
 import large_cluster
 import ledgers
@@ -21,9 +23,9 @@ import rabbit_tools
 import schema_checks
 import targets
 import workloads
-from servers import (Apart, Kafka, KafkaWithRetention, KafkaWithTls, Millrace, MillraceInMemory, MillraceWithAcls, MillraceWithMqtt,
-                     MillraceWithoutAcls, MillraceWithoutChecks, MillraceWithoutLedger, MillraceWithRetention, MillraceWithTls, Rabbit,
-                     RabbitWithMqtt, RabbitWithTls, script)
+from servers import (Apart, Kafka, KafkaWithRetention, KafkaWithTls, Millrace, MillraceInMemory, MillraceWithAcls, MillraceWithBackup,
+                     MillraceWithMqtt, MillraceWithoutAcls, MillraceWithoutBackup, MillraceWithoutChecks, MillraceWithoutLedger,
+                     MillraceWithoutTls, MillraceWithRetention, MillraceWithTls, Rabbit, RabbitWithMqtt, RabbitWithTls, script)
 from turns import Group, Row, Side, rehearse
 
 KAFKA, RABBIT, ALONE = (Kafka, Millrace), (Rabbit, Millrace), (Millrace,)
@@ -80,7 +82,9 @@ GROUPS = [
     Group(workloads.TLS, KAFKA_TLS, 3, kept=True, warm=light_load),
     Group({"acls": workloads.acls}, (MillraceWithoutAcls, MillraceWithAcls), 1, kept=True, warm=light_load),
     Group(workloads.READ, KAFKA, 1, times_start=True, has_floor=True),
-    Group(workloads.FRESH, KAFKA, 1, ratios=False, times_start=True, has_floor=True),
+    Group({"idle": workloads.idle}, KAFKA, 1, times_start=True, has_floor=True),
+    Group({"unclean": workloads.unclean}, KAFKA, 1, ratios=False, has_floor=True),
+    Group({"leader-killed": partial(workloads.outages, faults=(("killed", "leader"),))}, KAFKA, 3, kept=True),
     Group(workloads.HURT, KAFKA, 3, kept=True, ratios=False, has_floor=True),
     *separately({**workloads.APART, "quorum-cut-off": queues.cut_off}, (Apart,), 3, kept=True, has_floor=True),
     Group({"partitions": partitions.partitions}, ALONE, 3, times_start=True, has_floor=True),
@@ -89,6 +93,9 @@ GROUPS = [
     *separately(queues.ALONE, RABBIT, 1, has_floor=True),
     *separately(queues.REPLICATED, RABBIT, 3, has_floor=True),
     *separately(queues.TLS, RABBIT_TLS, 3),
+    Group({"tls-cost": feature_costs.tls}, (MillraceWithoutTls, MillraceWithTls), 3),
+    # The store goes on running, so this group is the last.
+    Group({"backup-cost": feature_costs.backup}, (MillraceWithoutBackup, MillraceWithBackup), 3),
 ]
 
 
@@ -98,7 +105,7 @@ def names(groups: list[Group]) -> list[str]:
 
 ROWS = names(GROUPS)
 SETS = {"applications": names(APPLICATIONS), "features": names(FEATURES), "production": names(PRODUCTION), "metadata": names(METADATA),
-        "protocols": names(PROTOCOLS), "targets": list(targets.LINES)}
+        "protocols": names(PROTOCOLS), "targets": list(targets.LINES), "figures": list(figures.LINES)}
 # Their goals are relative to an older build.
 NEED_OLDER = {"perf-classic", "perf-quorum"}
 NEED_PERF_TEST = {"perf-classic", "perf-paced", "perf-quorum", "perf-tls-classic"}

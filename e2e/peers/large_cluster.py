@@ -19,7 +19,7 @@ from typing import Any
 import options
 from meter import Meter, resident_mb
 from queues import abench
-from servers import MillraceWithAdmin
+from servers import FromProperties
 from table import Rows, shown
 from workloads import kbench
 
@@ -36,9 +36,11 @@ def print_line(step: str, measure: str, value: float) -> None:
     print(f"| {step} | {measure} | {shown(value)} |", flush=True)
 
 
-class Cluster:
+class Steps:
+    """Fills the brokers of `server`, and measures them."""
+
     def __init__(self, server: Any, scale: float, patience_s: int, report: Callable[[str, str, float], None]) -> None:
-        self.server, self.patience_s, self.report = server, patience_s, report
+        self.server, self.cluster, self.patience_s, self.report = server, server.cluster, patience_s, report
         partitions, queues = max(NODES, int(100_000 * scale)), max(2, int(25_000 * scale))
         self.topics, self.partitions_each = max(1, partitions // PARTITIONS_EACH), min(partitions, PARTITIONS_EACH)
         self.queues = {"classic": queues, "quorum": queues, "probe": PROBES}
@@ -86,9 +88,9 @@ class Cluster:
 
     def scrape(self) -> None:
         seconds, sizes, series = [], [], []
-        for node in range(NODES):
+        for broker in self.cluster.brokers:
             began = time.monotonic()
-            with urllib.request.urlopen(f"http://{self.server.address('ADMIN', node)}/metrics", timeout=self.patience_s) as answer:
+            with urllib.request.urlopen(f"http://{broker.address('ADMIN')}/metrics", timeout=self.patience_s) as answer:
                 text = answer.read()
             seconds.append(time.monotonic() - began)
             sizes.append(len(text) / 1e6)
@@ -117,25 +119,25 @@ class Cluster:
         """Classic queues have one copy, so those of the killed broker are checked after its return."""
         victim = kbench(self.server, "leaders", "-topic", "kbench-ready")["quorum_leader"]
         began = time.monotonic()
-        self.server.processes[victim].kill()
+        self.cluster.brokers[victim].process.kill()
         self.recover("controller killed", began, "-not", str(victim))
         self.verify("controller killed", ("quorum",))
-        self.server.processes[victim].wait()
+        self.cluster.brokers[victim].process.wait()
         began = time.monotonic()
-        self.server.processes[victim] = self.server.launch(victim)
+        self.cluster.launch(victim)
         self.await_in_sync("that broker returns", began)
         self.report("that broker returns", "s for a message through every classic queue", self.visit_queues("classic"))
 
     def restart(self, step: str, how: signal.Signals) -> None:
         began = time.monotonic()
         self.server.signal(how)
-        statuses = [process.wait(self.patience_s) for process in self.server.processes]
+        statuses = [broker.process.wait(self.patience_s) for broker in self.cluster.brokers]
         if statuses != [0 if how == signal.SIGTERM else -how] * NODES:
             raise RuntimeError(f"after {how.name} the brokers exited with {statuses}")
         if how == signal.SIGTERM:
             self.report(step, "s to stop", time.monotonic() - began)
         began = time.monotonic()
-        self.server.processes = [self.server.launch(node) for node in range(NODES)]
+        self.cluster.launch()
         self.recover(step, began)
         self.await_in_sync(step, began)
         self.memory(step, "VmHWM", "peak MB of the start")
@@ -155,22 +157,22 @@ class Cluster:
 
 
 @functools.cache
-def filled(server: Any, scale: float) -> Cluster:
+def filled(server: Any, scale: float) -> Steps:
     """Brokers that are kept between the rounds are filled only once."""
-    cluster = Cluster(server, scale, PATIENCE_S, lambda *_: None)
-    cluster.create()
-    cluster.verify("first traffic")
-    cluster.visit_queues("probe")
-    return cluster
+    steps = Steps(server, scale, PATIENCE_S, lambda *_: None)
+    steps.create()
+    steps.verify("first traffic")
+    steps.visit_queues("probe")
+    return steps
 
 
 def clean_restart(server: Any, scale: float) -> Rows:
     """The row `large-restart`. Every partition and queue holds messages, and is checked after the start."""
-    cluster = filled(server, scale)
+    steps = filled(server, scale)
     found: dict[str, float] = {}
-    cluster.report = lambda _, measure, value: found.update({measure: value})
-    cluster.restart("restart", signal.SIGTERM)
-    return {f"Restart of three brokers with {cluster.topics * cluster.partitions_each:,} partitions, data in memory": found}
+    steps.report = lambda _, measure, value: found.update({measure: value})
+    steps.restart("restart", signal.SIGTERM)
+    return {f"Restart of three brokers with {steps.topics * steps.partitions_each:,} partitions, data in memory": found}
 
 
 def main() -> None:
@@ -181,13 +183,13 @@ def main() -> None:
     parser.add_argument("--logs", metavar="DIR", help="keeps the brokers' logs there")
     given = parser.parse_args()
     with tempfile.TemporaryDirectory(dir=given.work) as work:
-        server = MillraceWithAdmin(work, NODES)
+        server = FromProperties(work, NODES)
         try:
             server.start()
-            Cluster(server, given.scale, given.patience, print_line).measure()
+            Steps(server, given.scale, given.patience, print_line).measure()
         except (RuntimeError, OSError, subprocess.SubprocessError) as error:
-            sys.exit(f"{server.log_tails()}\nlarge-cluster: {error}")
+            sys.exit(f"{server.cluster.tails()}\nlarge-cluster: {error}")
         finally:
             if given.logs:
-                shutil.copytree(server.dir, given.logs, ignore=shutil.ignore_patterns(*map(str, range(NODES))), dirs_exist_ok=True)
+                shutil.copytree(server.dir, given.logs, ignore=shutil.ignore_patterns("broker-?"), dirs_exist_ok=True)
             server.stop()

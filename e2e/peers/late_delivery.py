@@ -7,7 +7,6 @@ An acknowledgement that the paused broker's consumer sends after the redelivery 
 
 import argparse
 import os
-import pathlib
 import signal
 import sys
 import tempfile
@@ -136,8 +135,8 @@ def main() -> None:
             second_pid = int(script("rabbit-node", server.dir, "2", "pid")) if is_peer else server.pids()[1]
             pause_during_deliveries(server.urls.split(","), second_pid)
         except BaseException:
-            for log in sorted(pathlib.Path(server.dir).glob("*.log")):
-                print(f"--- {log.name}\n{log.read_text()[-3000:]}", file=sys.stderr)
+            if not is_peer:
+                print(server.cluster.tails(), file=sys.stderr)
             raise
         finally:
             server.stop()

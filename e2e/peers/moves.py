@@ -30,7 +30,7 @@ class Move(NamedTuple):
 
 
 def command(server: Any, *words: str) -> list[str]:
-    return [server.binary, "cluster", *words, "--admin", f"127.0.0.1:{9644 + server.offset}"]
+    return [server.binary, "cluster", *words, "--admin", server.cluster.brokers[0].address("ADMIN")]
 
 
 def ask(server: Any, *words: str) -> None:

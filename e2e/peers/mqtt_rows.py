@@ -2,13 +2,14 @@
 
 from typing import Any
 
-from generator import mbench
 from memory import own_bytes
 from meter import Meter
 from queues import THROUGH_S, abench, drain
 from servers import Rabbit
 from table import Figures, Rows
 from workloads import read_back
+
+from lib.mbench import mbench
 
 # Together they have as many messages in flight as the publishers of A2. Paho's default window is 20.
 DEVICES, WINDOW = 100, 20

@@ -6,7 +6,9 @@ import statistics
 from functools import partial
 
 from meter import Meter, resident_mb, written_bytes
-from servers import last_json, script, wait_for
+from servers import last_json, script
+
+from lib.wait import until
 
 # Publishes ahead of their confirms, and prefetch, of each queue. What is in flight shares a sync and a wake-up.
 DEPTHS = ((500, 200), (3000, 3000))
@@ -141,8 +143,8 @@ def killed(server, scale: float) -> dict:
 
 def cut_off(server, scale: float) -> dict:
     """Clients are with the other brokers: those of the first would wait for their own heartbeats."""
-    wait_for("the first broker leads a shard, if there are any", 30,
-             lambda: (shards := server.brokers.asked("shards")) == [] or any(shard["leader"] == 0 for shard in shards or []))
+    until("a shard that the first broker leads, if there are any",
+          lambda: (shards := server.brokers.asked("shards")) == [] or any(shard["leader"] == 0 for shard in shards or []), 30)
     _, others = server.urls.split(",", 1)
     return {"X1 quorum queue, a broker cut off": outage(server, server.cut_off(0), "-urls", others)}
 

@@ -15,19 +15,24 @@ import sys
 import tempfile
 import time
 import urllib.parse
-import urllib.request
+import uuid
 
 from meter import thread_seconds
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
-sys.path.append(os.path.join(ROOT, "e2e/faults/campaign"))
 sys.path.append(os.path.join(ROOT, "e2e"))
 from lib import program
-from brokers import Brokers, wait_for
+from lib.cluster import Local, Standalone
+from lib.cluster.isolated import Brokers
+from lib.ports import free_offset
+from lib.servers import object_stores
+from lib.wait import until
 
 # Retention deletes segments and their files within seconds. The defaults take up to six minutes.
 RETENTION_KEYS = ("log.retention.check.interval.ms=1000", "log.segment.delete.delay.ms=1000")
+# A sample is shorter than the default interval.
+BACKUP_INTERVAL_MS = 1000
 
 
 @functools.cache
@@ -38,12 +43,6 @@ def binary() -> str:
 
 def setup(*needs: str) -> None:
     subprocess.run([os.path.join(ROOT, "e2e/setup"), *needs], check=True)
-
-
-def limit_descriptors() -> None:
-    """To what 10,000 partitions are to do with."""
-    limit = min(20_000, resource.getrlimit(resource.RLIMIT_NOFILE)[1])
-    resource.setrlimit(resource.RLIMIT_NOFILE, (limit, limit))
 
 
 def script(name: str, *args: str, timeout: float | None = 180, env: dict | None = None) -> str:
@@ -73,19 +72,6 @@ def tls_keys(folder: str) -> list[str]:
 
 def last_json(text: str) -> dict:
     return json.loads(text.strip().splitlines()[-1])
-
-
-def descendants(pid: int) -> list[int]:
-    found = [pid]
-    for path in glob.glob(f"/proc/{pid}/task/*/children"):
-        try:
-            with open(path) as f:
-                children = f.read().split()
-        except OSError:
-            continue
-        for child in children:
-            found += descendants(int(child))
-    return found
 
 
 class Server:
@@ -257,80 +243,86 @@ class RabbitWithMqtt(Rabbit):
         return seconds
 
 
-class Millrace(Server):
+class Ours(Server):
+    """Millrace as a cluster of e2e/lib. Each start has a new folder and free ports."""
+
     name = "Millrace"
     patience_s = 5
-    # A stop moves the data aside, to be removed with the work folder.
-    leaves_data = False
 
-    # The default offset keeps every listener below the ports that the kernel gives to outgoing connections.
-    def __init__(self, work: str, nodes: int, offset: int = 13_000):
-        self.dir, self.nodes, self.offset = os.path.join(work, f"millrace-{offset}"), nodes, offset
-        setup("iproute2")
-        self.binary = binary()
-        self.bootstrap = ",".join(f"127.0.0.1:{9092 + offset + i}" for i in range(nodes))
-        self.urls = ",".join(f"amqp://guest:guest@127.0.0.1:{5672 + offset + i}/" for i in range(nodes))
-        self.process: subprocess.Popen | None = None
+    def __init__(self, work: str, nodes: int):
+        self.work, self.nodes, self.binary = work, nodes, binary()
+        self.cluster = None
+        # It is closed at a stop.
+        self.running = contextlib.ExitStack()
 
-    def start(self) -> float:
-        shutil.rmtree(self.dir, ignore_errors=True)
-        os.makedirs(self.dir)
+    def launch(self) -> float:
+        """Seconds from the first process to the first acknowledged produce."""
+        self.bootstrap = self.cluster.kafka["bootstrap.servers"]
+        scheme, query = ("amqps", f"?cacertfile={self.ca}") if self.ca else ("amqp", "")
+        self.urls = ",".join(f"{scheme}://guest:guest@{broker.address('AMQP')}/{query}" for broker in self.cluster.brokers)
         began = time.monotonic()
-        with open(os.path.join(self.dir, "log"), "w") as log:
-            self.process = subprocess.Popen(
-                [self.binary, "local", "--brokers", str(self.nodes), "--data", os.path.join(self.dir, "data"),
-                 "--port-offset", str(self.offset)],
-                stdout=log, stderr=log, stdin=subprocess.DEVNULL, preexec_fn=limit_descriptors,
-            )
+        self.cluster.launch()
         # The client tries from the beginning on: what it takes to start is not the broker's time.
         try:
             self.await_produce()
         except subprocess.CalledProcessError as error:
-            raise RuntimeError(f"millrace did not start: see {self.dir}/log") from error
+            raise RuntimeError(f"millrace did not start:\n{self.cluster.tails()}") from error
         return time.monotonic() - began
 
-    def admin(self, method: str, path: str, body: dict | None = None) -> dict | None:
+    def admin(self, method: str, path: str, body: dict | None = None) -> dict:
         """One request to the admin API of the first broker."""
-        url, data = f"http://127.0.0.1:{9644 + self.offset}/v1/{path}", json.dumps(body).encode() if body else None
-        request = urllib.request.Request(url, data, {"content-type": "application/json"}, method=method)
-        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=30) as answer:
-            return json.loads(answer.read() or "null")
+        return self.cluster.brokers[0].admin(method, path, body)
 
     def pids(self) -> list[int]:
-        return descendants(self.process.pid)[1:] if self.process else []
+        return [pid for broker in self.cluster.brokers if (pid := broker.pid())] if self.cluster else []
+
+    def stop(self) -> None:
+        self.running.close()
+
+
+class Millrace(Ours):
+    """Under `millrace local`."""
+
+    # A stop leaves the data, to be removed with the work folder.
+    leaves_data = False
+
+    def __init__(self, work: str, nodes: int, offset: int | None = None):
+        super().__init__(work, nodes)
+        self.offset = offset
+
+    def start(self) -> float:
+        self.dir = tempfile.mkdtemp(prefix="millrace-local-", dir=self.work)
+        self.running.callback(lambda: self.leaves_data or shutil.rmtree(self.dir, ignore_errors=True))
+        offset = self.running.enter_context(free_offset(has_plugins=True)) if self.offset is None else self.offset
+        # Older builds have no flag `--port`, so MQTT and STOMP get their default ports.
+        env = program.environment() | {"MILLRACE_NO_MQTT": "0", "MILLRACE_NO_STOMP": "0"}
+        self.cluster = Local(self.binary, pathlib.Path(self.dir, "data"), "--brokers", self.nodes, "--port-offset", offset, env=env)
+        self.cluster.before_exec = program.limit_open_files
+        self.cluster.expect(self.nodes)
+        self.running.callback(self.cluster.stop)
+        self.running.callback(self.signal, signal.SIGCONT)
+        return self.launch()
 
     def pid(self, broker: int) -> int:
-        """By its port, since a restarted one has another process id."""
-        port = 9092 + self.offset + broker
-        out = subprocess.run(["ss", "-Hltnp", f"sport = :{port}"], capture_output=True, text=True, check=True).stdout
-        return int(out.split("pid=")[1].split(",")[0])
+        return self.cluster.pid(broker)
 
     def revive(self, broker: int) -> None:
         """Local mode starts it again by itself."""
 
     def kill_for_good(self, broker: int) -> str:
         """The shell command that does it. Local mode stands still from then on."""
-        return f"kill -STOP {self.process.pid}; kill -KILL {self.pid(broker)}"
+        return f"kill -STOP {self.cluster.process.pid}; kill -KILL {self.pid(broker)}"
 
     def kill_and_start(self) -> float:
         """Seconds from the kill, after which local mode starts the broker again, to an acknowledged produce."""
         pid = self.pid(0)
         began = time.monotonic()
         os.kill(pid, signal.SIGKILL)
+        # `until` would see the end at least 10 ms late.
         while os.path.exists(f"/proc/{pid}"):
             time.sleep(0.001)
         self.await_produce()
         return time.monotonic() - began
-
-    def stop(self) -> None:
-        self.signal(signal.SIGCONT)
-        if self.process and self.process.poll() is None:
-            self.process.send_signal(signal.SIGTERM)
-            self.process.send_signal(signal.SIGCONT)
-            self.process.wait(60)
-        if self.leaves_data and os.path.exists(self.dir):
-            os.rename(self.dir, tempfile.mkdtemp(dir=os.path.dirname(self.dir)))
-        shutil.rmtree(self.dir, ignore_errors=True)
 
 
 class OlderMillrace(Millrace):
@@ -339,7 +331,7 @@ class OlderMillrace(Millrace):
     name = "Millrace, older"
 
     def __init__(self, work: str, nodes: int, program: str):
-        super().__init__(work, nodes, 13_100)
+        super().__init__(work, nodes)
         self.binary = program
 
 
@@ -355,64 +347,22 @@ class MillraceWithoutLedger(Millrace):
     name = "Millrace without a ledger"
 
 
-class FromProperties(Server):
+class FromProperties(Ours):
     """Millrace brokers that start from properties files, with the defaults of local mode."""
 
-    name = "Millrace"
-    first_port = 23400
-    listeners = ("KAFKA", "AMQP", "PEER")
+    listeners = ("KAFKA", "AMQP", "PEER", "ADMIN")
 
     def __init__(self, work: str, nodes: int, keys: tuple = ()):
-        self.dir, self.nodes, self.keys = os.path.join(work, f"millrace-{self.first_port}"), nodes, keys
-        self.binary = binary()
-        self.bootstrap = ",".join(self.address("KAFKA", node) for node in range(nodes))
-        self.urls = ",".join(f"amqp://guest:guest@{self.address('AMQP', node)}/" for node in range(nodes))
-        self.processes: list[subprocess.Popen] = []
+        super().__init__(work, nodes)
+        self.keys = keys
 
-    def address(self, listener: str, node: int) -> str:
-        return f"127.0.0.1:{self.first_port + 10 * node + self.listeners.index(listener)}"
-
-    def properties(self, node: int) -> list[str]:
-        peers = ",".join(f"{n}@{self.address('PEER', n)}" for n in range(self.nodes))
-        return [
-            f"node.id={node}", "cluster.id=suite", f"log.dirs={self.dir}/{node}",
-            "listeners=" + ",".join(f"{name}://{self.address(name, node)}" for name in self.listeners),
-            f"controller.quorum.voters={peers}", f"millrace.cluster.brokers={peers}",
-            f"default.replication.factor={self.replicas}", f"min.insync.replicas={max(1, self.replicas - 1)}",
-            "millrace.amqp.guest.loopback=true", *self.keys,
-        ]
-
-    def launch(self, node: int) -> subprocess.Popen:
-        """Starts one broker, on its data if it has any."""
-        config = pathlib.Path(self.dir, f"{node}.properties")
-        config.write_text("\n".join(self.properties(node)) + "\n")
-        with open(config.with_suffix(".log"), "a") as log:
-            return subprocess.Popen([self.binary, "broker", "--config", config], stdout=log, stderr=log,
-                                    stdin=subprocess.DEVNULL, preexec_fn=limit_descriptors)
-
-    def start(self) -> None:
-        os.makedirs(self.dir)
-        for node in range(self.nodes):
-            self.processes.append(self.launch(node))
-        try:
-            self.await_produce()
-        except subprocess.CalledProcessError as error:
-            raise RuntimeError(f"millrace did not start: {pathlib.Path(self.dir, '0.log').read_text()[-2000:]}") from error
-
-    def pids(self) -> list[int]:
-        return [process.pid for process in self.processes]
-
-    def log_tails(self) -> str:
-        logs = sorted(pathlib.Path(self.dir).glob("*.log"))
-        return "\n".join(f"{log.name}: {line}" for log in logs for line in log.read_text(errors="replace").splitlines()[-15:])
-
-    def stop(self) -> None:
-        # Their data is removed next, so nothing needs an orderly end.
-        for process in self.processes:
-            process.kill()
-            process.wait()
-        self.processes = []
-        shutil.rmtree(self.dir, ignore_errors=True)
+    def start(self) -> float:
+        # The certificate of `credentials` names this cluster.
+        settings = dict(key.split("=", 1) for key in ("cluster.id=suite", *self.keys))
+        self.cluster = Standalone(self.nodes, settings, self.listeners, self.work).measured(self.binary)
+        self.running.callback(self.cluster.close)
+        self.dir = str(self.cluster.folder)
+        return self.launch()
 
 
 class MillraceWithTls(FromProperties):
@@ -422,36 +372,26 @@ class MillraceWithTls(FromProperties):
         folder = credentials(work)
         super().__init__(work, nodes, (*tls_keys(folder), "listener.security.protocol.map=KAFKA:SSL,AMQP:SSL,PEER:SSL"))
         self.ca = f"{folder}/ca.crt"
-        self.urls = ",".join(f"amqps://guest:guest@{self.address('AMQP', node)}/?cacertfile={self.ca}" for node in range(nodes))
 
 
 class MillraceWithRetention(FromProperties):
-    def __init__(self, work: str, nodes: int, first_port: int = FromProperties.first_port):
-        self.first_port = first_port
+    def __init__(self, work: str, nodes: int):
         super().__init__(work, nodes, RETENTION_KEYS)
 
 
-class MillraceWithAdmin(FromProperties):
-    first_port = 23500
-    listeners = (*FromProperties.listeners, "ADMIN")
-
-
 class MillraceWithMqtt(FromProperties):
-    first_port = 23600
     listeners = (*FromProperties.listeners, "MQTT")
 
-    def __init__(self, work: str, nodes: int, first_port: int = first_port):
-        self.first_port = first_port
-        super().__init__(work, nodes)
-        self.mqtt = ",".join(self.address("MQTT", node) for node in range(nodes))
+    @property
+    def mqtt(self) -> str:
+        return ",".join(broker.address("MQTT") for broker in self.cluster.brokers)
 
 
-class MillraceInMemory(MillraceWithAdmin):
+class MillraceInMemory(FromProperties):
     """Its data is on tmpfs, whatever the work folder is. It has no other side to make room for, so it is never paused."""
 
     def __init__(self, work: str, nodes: int):
-        super().__init__(work, nodes)
-        self.dir = f"/dev/shm/millrace-{os.path.basename(work)}"
+        super().__init__("/dev/shm", nodes)
 
     def pause(self) -> None:
         pass
@@ -474,7 +414,32 @@ class MillraceWithAcls(FromProperties):
 
 class MillraceWithoutAcls(FromProperties):
     name = "Millrace without an authorizer"
-    first_port = 23450
+
+
+class MillraceWithoutTls(FromProperties):
+    name = "Millrace without TLS"
+
+
+class MillraceWithoutBackup(FromProperties):
+    name = "Millrace without a backup"
+
+
+class MillraceWithBackup(FromProperties):
+    """The store is a SeaweedFS on the same machine."""
+
+    def start(self) -> float:
+        credentials = object_stores.scratch()
+        for name, value in object_stores.S3_KEYS.items():
+            (credentials / name).write_text(value)
+        store = {"url": f"s3://{object_stores.BUCKET}/{uuid.uuid4().hex}", "endpoint": f"http://127.0.0.1:{object_stores.seaweedfs()}",
+                 "credentials.dir": credentials}
+        self.keys = (*(f"millrace.object.store.{key}={value}" for key, value in store.items()),
+                     "millrace.backup.enable=true", f"millrace.backup.interval.ms={BACKUP_INTERVAL_MS}")
+        return super().start()
+
+    def await_upload(self) -> None:
+        now_ms = self.admin("GET", "backup")["now_ms"]
+        until("the upload", lambda: (point := self.admin("GET", "backup")["newest_whole"]) and point["time_ms"] > now_ms)
 
 
 class Apart(Server):

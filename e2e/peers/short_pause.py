@@ -6,13 +6,14 @@ again. The other message must come again. Both consumers must leave their queues
 import argparse
 import os
 import signal
-import sys
 import tempfile
 import threading
 import time
 
 from late_delivery import Case
 from servers import FromProperties, Rabbit, script
+
+from lib.wait import until
 
 PAUSE_S = 3
 # The consumers act after the brokers have noticed the silence.
@@ -32,11 +33,8 @@ class Holding(Case):
         self.expect(self.far.take(PATIENCE_S), [False])
 
     def await_leave(self) -> None:
-        until = time.monotonic() + PATIENCE_S
-        while self.near.channel.queue_declare(self.name, passive=True).method.consumer_count > 1:
-            if time.monotonic() > until:
-                sys.exit(f"{self.name}: the queue keeps a consumer whose connection is closed")
-            self.near.connection.sleep(0.05)
+        until(f"the closed consumer to leave {self.name}",
+              lambda: self.near.channel.queue_declare(self.name, passive=True).method.consumer_count <= 1, PATIENCE_S)
 
     def check_acknowledged(self) -> None:
         self.far.connection.close()

@@ -151,12 +151,12 @@ def catch_up(server, scale: float) -> dict:
                                             "produce p99, of its quiet value": busy["ack"]["p99_ms"] / quiet["ack"]["p99_ms"]}}
 
 
-def outages(server, scale: float) -> dict:
+def outages(server, scale: float, faults: tuple[tuple[str, str], ...] = ()) -> dict:
     """Over the partitions that the fault concerns: the longest time without an acknowledged produce, and when the last of them
     took a record of clients that come only then. The difference is what a connected client waits for itself."""
     kbench(server, "produce", "-topic", "x1", "-rf", "3", "-records", str(int(200_000 * scale)))
     found = {}
-    for how, whom in server.outages:
+    for how, whom in faults or server.outages:
         state = kbench(server, "leaders", "-topic", "x1")
         leaders = {int(p): broker for p, broker in state["leaders"].items()}
         controller = state["quorum_leader"]
@@ -209,4 +209,3 @@ HURT = {"outages": outages}
 APART = {"cut-off": outages}
 # Of a broker that was just started.
 READ = {"catch-up": catch_up}
-FRESH = {"idle": idle, "unclean": unclean}

@@ -5,17 +5,17 @@
 suites=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 "$suites/../setup" curl
 work=$(mktemp -d)
-declare -A broker_pids=()
+harness=
 coproc claim { exec python3 -B "$suites/../lib/ports.py"; }
 read -r port <&"${claim[0]}"
 
 stop_brokers() {
-  local rc=$? name
-  for name in "${!broker_pids[@]}"; do kill -TERM "${broker_pids[$name]}" 2>/dev/null || true; done
-  for name in "${!broker_pids[@]}"; do
-    wait "${broker_pids[$name]}" 2>/dev/null || true
-    [ $rc -eq 0 ] || { echo "--- the end of the log of $name" >&2; tail -n 15 "$work/$name.log" >&2; }
-  done
+  local rc=$?
+  if [ -n "$harness" ]; then
+    kill "$harness" 2>/dev/null || true
+    wait "$harness" 2>/dev/null || true
+    [ $rc -eq 0 ] || tail --verbose -n 15 "$work"/*.log >&2 || true
+  fi
   [ ! -d "$work/kafka" ] || "$suites/../peers/bin/kafka-down" "$work/kafka"
   rm -rf "$work"
   exit $rc
@@ -25,22 +25,17 @@ trap stop_brokers EXIT
 # secured_properties: prints the keys of secured.properties for the credentials in $work/credentials.
 secured_properties() { sed "/^#/d; s|@CREDENTIALS@|$work/credentials|" "$suites/secured.properties"; }
 
-# start_broker NAME: starts Millrace with the properties on standard input.
-start_broker() {
+# add_broker NAME: takes the properties of a Millrace broker from standard input. They must name an ADMIN listener on 127.0.0.1.
+add_broker() { { cat; echo "log.dirs=$work/$1"; } >"$work/$1.properties"; }
+
+# start_brokers: starts the added brokers through e2e/lib, and waits until all are ready. A suite calls it once.
+start_brokers() {
+  local output
   MILLRACE=$("$suites/../lib/binary")
   export MILLRACE
-  { cat; echo "log.dirs=$work/$1"; } >"$work/$1.properties"
-  "$MILLRACE" broker --config "$work/$1.properties" >"$work/$1.log" 2>&1 &
-  broker_pids[$1]=$!
-}
-
-# await_broker NAME ADMIN_PORT
-await_broker() {
-  local deadline=$((SECONDS + 120))
-  until curl --fail --silent --output /dev/null "http://127.0.0.1:$2/readyz"; do
-    kill -0 "${broker_pids[$1]}" && [ $SECONDS -lt $deadline ] || { echo "the broker $1 did not become ready" >&2; exit 1; }
-    sleep 0.05
-  done
+  exec {output}< <(PYTHONPATH=$suites/.. exec python3 -B -m lib.cluster "$work")
+  harness=$!
+  read -r <&"$output" || exit 1
 }
 
 # start_kafka PORT [KEY=VALUE...]: starts one Apache Kafka with secured_properties, SASL_SSL on PORT and SSL on the next port.

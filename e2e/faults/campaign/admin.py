@@ -8,7 +8,7 @@ import urllib.request
 from collections.abc import Callable
 from typing import Any
 
-from brokers import Brokers, Failure
+from lib.cluster.isolated import Brokers, Failure
 
 QUEUES = "vhosts/%2F/queues"
 REQUEST_S = 10

@@ -7,7 +7,7 @@ from typing import Any
 import proton
 from proton.utils import BlockingConnection
 
-from brokers import AMQP, PASSWORD, USER, Failure
+from lib.cluster.isolated import AMQP, PASSWORD, USER, Failure
 from queue_events import QueueEvents
 from uses import CALL_S, Repeating
 

@@ -6,7 +6,7 @@ from collections.abc import Callable
 import pika
 
 from admin import QUEUES, Admin, await_zero
-from brokers import Failure
+from lib.cluster.isolated import Failure
 from uses import Repeating, end
 
 QUEUE = "backlog"

@@ -1,18 +1,14 @@
 """Runs the campaign with a backup and with tiered topics, and restores a new cluster at its end."""
 
 import contextlib
-import pathlib
-import sys
 import uuid
 from collections.abc import Iterator
 
 import replicas
 from admin import Admin, await_zero
-from brokers import Brokers, Failure, run
+from lib.cluster.isolated import Brokers, Failure, run
 from load import PARTITIONS, SEGMENT_S, TOPIC
 from stage import Stage
-
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[2]))
 from lib.servers import object_stores, proxy
 
 # The share of requests that gets each fault of the proxy.

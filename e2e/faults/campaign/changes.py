@@ -9,7 +9,7 @@ import confluent_kafka as kafka
 import pika
 
 from admin import QUEUES, await_zero
-from brokers import Failure
+from lib.cluster.isolated import Failure
 from load import PARTITIONS, TOPIC, consumer
 from stage import Stage, empty
 from uses import Repeating, end, producer

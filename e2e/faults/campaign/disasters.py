@@ -10,7 +10,7 @@ import time
 import flips
 from admin import QUEUES, await_zero
 from backlog import Backlog
-from brokers import SCRUB_S, Failure
+from lib.cluster.isolated import SCRUB_S, Failure
 from load import SEGMENT_S, TOPIC
 from revival import promised
 from stage import Stage, empty

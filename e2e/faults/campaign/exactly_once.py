@@ -21,7 +21,7 @@ import tempfile
 import time
 
 import replicas
-from brokers import Brokers, Failure, wait_for
+from lib.cluster.isolated import Brokers, Failure, wait_for
 from copiers import COPIERS, PROTOCOLS, READERS, Clients
 
 FAULTS = ("kill_copier", "pause_copier", "cut_off_copier", "twin_copier", "kill_reader",

@@ -9,7 +9,7 @@ import confluent_kafka
 from confluent_kafka.admin import AdminClient
 
 import replicas
-from brokers import SCRUB_S, Brokers, Failure, wait_for
+from lib.cluster.isolated import SCRUB_S, Brokers, Failure, wait_for
 from history import History
 from load import SEGMENT_S, TOPIC, WORKED, Client, Producing, Publishing
 from shards import JOIN, LEAVE, Shards

@@ -12,10 +12,9 @@ import schedule
 import uses
 from admin import Admin
 from backup import Backup, Store
-from brokers import PEER, Brokers
+from lib.cluster.isolated import PEER, Brokers, host
 from changes import Changes
 from disasters import RESERVE_BYTES, Disasters
-from environment import host
 from faults import Faults
 from load import PARTITIONS, SEGMENT_S, TOPIC
 from stage import Stage

@@ -9,7 +9,7 @@ import time
 import confluent_kafka
 import pika
 
-from brokers import Brokers, Failure
+from lib.cluster.isolated import Brokers, Failure
 from history import History
 
 TOPIC = "campaign"

@@ -40,7 +40,7 @@ import faults
 import replicas
 import schedule
 from backup import BACKUP_KEYS, Store
-from brokers import MQTT, START_S, STOMP, Brokers, Failure, wait_for
+from lib.cluster.isolated import MQTT, START_S, STOMP, Brokers, Failure, wait_for
 from history import History
 from injector import Injector, broker_keys
 from load import (DELIVERY_TIMEOUT_S, PARTITIONS, PRODUCERS, QUEUES, READERS, RETAINING, SEGMENT_S, TOPIC, TWINS, WORKED,

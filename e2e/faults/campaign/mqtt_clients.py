@@ -14,7 +14,7 @@ from paho.mqtt.packettypes import PacketTypes
 from paho.mqtt.properties import Properties
 
 from admin import await_zero
-from brokers import MQTT, PASSWORD, USER, Brokers, Failure
+from lib.cluster.isolated import MQTT, PASSWORD, USER, Brokers, Failure
 from history import History
 from outcomes import HOT_TOPICS, Outcomes, retained_topic
 from uses import Repeating, end

@@ -7,7 +7,7 @@ from collections.abc import Callable
 import amqp10_clients
 import stomp_clients
 from admin import Admin
-from brokers import Brokers
+from lib.cluster.isolated import Brokers
 from history import History
 from load import drain
 from mqtt_clients import Devices

@@ -1,6 +1,6 @@
 """The shards of quorum queues, by the admin API: their members are changed, and compared."""
 
-from brokers import Brokers, Failure, wait_for
+from lib.cluster.isolated import Brokers, Failure, wait_for
 
 JOIN, LEAVE = "PUT", "DELETE"
 

@@ -9,7 +9,7 @@ from typing import Any
 
 import stomp
 
-from brokers import PASSWORD, STOMP, USER, Failure
+from lib.cluster.isolated import PASSWORD, STOMP, USER, Failure
 from queue_events import QueueEvents
 from uses import CALL_S, Repeating
 

@@ -6,7 +6,7 @@ from collections.abc import Callable
 import pika
 from pika.adapters.blocking_connection import BlockingChannel
 
-from brokers import Brokers, Failure, wait_for
+from lib.cluster.isolated import Brokers, Failure, wait_for
 
 QUEUES = {"timed-quorum": "quorum", "timed-classic": "classic"}
 

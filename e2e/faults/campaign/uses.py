@@ -14,7 +14,7 @@ import confluent_kafka as kafka
 import pika
 
 from admin import QUEUES, Admin, await_zero
-from brokers import Brokers, Failure
+from lib.cluster.isolated import Brokers, Failure
 from history import History
 from load import DELIVERY_TIMEOUT_S, consumer
 from outcomes import ATTEMPTS, COMPACTED_PARTITIONS, KEYS, USES, Outcomes, is_poison, transaction_keys

@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterator
 import health
 import space
 from admin import QUEUES, Admin, await_zero
-from brokers import Brokers, Failure
+from lib.cluster.isolated import Brokers, Failure
 from history import History
 from revival import Revival
 from uses import Repeating, end

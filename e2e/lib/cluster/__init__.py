@@ -1,4 +1,6 @@
-"""The brokers of a test. A `Cluster` is `Standalone`, with a process and a file of settings for each broker, or `Local`, under `millrace local`."""
+"""The brokers of a test. A `Cluster` is `Standalone`, with a process and a file of settings for each broker, or `Local`, under `millrace local`.
+
+The package `isolated` has brokers in network namespaces."""
 
 from lib.cluster.base import Cluster
 from lib.cluster.broker import Broker

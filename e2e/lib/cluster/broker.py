@@ -1,7 +1,8 @@
 """One broker: its process, its files and its APIs."""
 
+import os
 import subprocess
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any
 
@@ -43,6 +44,9 @@ class Broker(Served):
         self.kafka = bootstrap([ports["KAFKA"]] if "KAFKA" in ports else [])
         # These replace the settings of the cluster.
         self.settings: dict[str, Any] = {}
+        # By default the millrace under test.
+        self.binary: str | None = None
+        self.before_exec: Callable[[], None] | None = None
         self.cgroup: Path | None = None
         self.access: Access | None = None
         self.process: subprocess.Popen[bytes] | None = None
@@ -50,14 +54,25 @@ class Broker(Served):
     def launch(self) -> None:
         """Starts the process with the file as it is, and does not wait."""
         joining = ["sh", "-c", 'echo $$ >"$0/cgroup.procs" && exec "$@"', str(self.cgroup)] if self.cgroup else []
-        self.spawn([*joining, program.binary(), "broker", "--config", str(self.config)], program.environment())
+        self.spawn([*joining, self.binary or program.binary(), "broker", "--config", str(self.config)], program.environment())
 
     def spawn(self, command: list[str], env: Mapping[str, str]) -> None:
         with self.log.open("a") as log:
-            self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=env)
+            self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=env, preexec_fn=self.before_exec)
+
+    def pid(self) -> int:
+        """0 while it does not run."""
+        return self.process.pid if self.process and self.process.poll() is None else 0
 
     def is_running(self) -> bool:
-        return self.process is not None and self.process.poll() is None
+        return self.pid() != 0
+
+    def resident_mib(self) -> float:
+        pages = int(Path(f"/proc/{pid}/statm").read_text().split()[1]) if (pid := self.pid()) else 0
+        return pages * os.sysconf("SC_PAGE_SIZE") / 2**20
+
+    def address(self, listener: str) -> str:
+        return f"{HOST}:{self.ports[listener]}"
 
     def is_ready(self) -> bool:
         assert self.is_running(), f"broker {self.node} has ended with {self.process and self.process.returncode}\n{self.tail()}"
@@ -96,7 +111,7 @@ class Broker(Served):
 
     def http(self, listener: str, method: str, path: str, body: Any = None, headers: Mapping[str, str] | None = None) -> Any:
         """In a secured cluster the sender is the administrator, unless `headers` is given."""
-        address = f"{HOST}:{self.ports[listener]}{path}"
+        address = self.address(listener) + path
         if not self.access:
             return api.request(method, f"http://{address}", body, headers)
         return api.request(method, f"https://{address}", body, *self.access.of_request(listener, headers))

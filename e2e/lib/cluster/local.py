@@ -4,7 +4,7 @@ import contextlib
 import os
 import signal
 import subprocess
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
@@ -31,15 +31,11 @@ class Child(Broker):
         self.local = local
 
     def pid(self) -> int:
-        """0 while it does not run."""
         for pid in self.local.pids():
             with contextlib.suppress(FileNotFoundError, ProcessLookupError):
                 if self.config.name.encode() in Path(f"/proc/{pid}/cmdline").read_bytes():
                     return pid
         return 0
-
-    def is_running(self) -> bool:
-        return self.pid() != 0
 
     def await_ready(self) -> None:
         until(f"broker {self.node}", self.answers_ready, RESTART_DEADLINE_S)
@@ -68,6 +64,7 @@ class Local(Cluster):
         self.offset = int(words[words.index("--port-offset") + 1])
         self.command = [millrace, "local", *words, *(plugin_ports(self.offset) if has_plugins else ())]
         self.env = {"MILLRACE_NO_MQTT": "1", "MILLRACE_NO_STOMP": "1", **(program.environment() if env is None else env)}
+        self.before_exec: Callable[[], None] | None = None
         self.brokers = []
 
     def launch(self) -> None:
@@ -75,7 +72,9 @@ class Local(Cluster):
         # A killed process leaves this file.
         self.ready.unlink(missing_ok=True)
         with self.log.open("w") as output:
-            self.process = subprocess.Popen(self.command, stdin=subprocess.DEVNULL, stdout=output, stderr=output, env=self.env, cwd=self.cwd)
+            self.process = subprocess.Popen(
+                self.command, stdin=subprocess.DEVNULL, stdout=output, stderr=output, env=self.env, cwd=self.cwd, preexec_fn=self.before_exec
+            )
 
     def await_ready(self) -> None:
         """Afterwards the cluster knows its brokers."""
@@ -84,7 +83,11 @@ class Local(Cluster):
             assert self.ready.exists(), f"millrace local exited with {self.process.returncode}"
         except AssertionError as error:
             raise RuntimeError(f"{error}\n{self.tails()}") from None
-        self.brokers = [Child(self, node) for node, _ in enumerate(self.data.glob("broker-*.properties"))]
+        self.expect(len(list(self.data.glob("broker-*.properties"))))
+
+    def expect(self, size: int) -> None:
+        """Names the brokers and their ports. Only a caller that does not wait for the ready file needs this."""
+        self.brokers = [Child(self, node) for node in range(size)]
         self.kafka = bootstrap(broker.ports["KAFKA"] for broker in self.brokers)
 
     def start(self) -> None:
@@ -131,8 +134,9 @@ class Local(Cluster):
         return "\n".join(map(tail, [self.log, *sorted(self.data.glob("*.log"))]))
 
     def stop(self) -> None:
-        """Stops the brokers in order. Kills them at the deadline."""
+        """Stops the brokers in order, also if local mode is paused. Kills them at the deadline."""
         self.process.terminate()
+        self.process.send_signal(signal.SIGCONT)
         with contextlib.suppress(subprocess.TimeoutExpired):
             self.process.wait(START_DEADLINE_S)
         self.kill()

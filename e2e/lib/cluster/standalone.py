@@ -11,6 +11,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
 from typing import Any, Self
 
+from lib import program
 from lib.clients import bootstrap
 from lib.cluster import security
 from lib.cluster.base import Cluster
@@ -25,10 +26,10 @@ VOTERS_MAX = 3
 class Standalone(Cluster):
     """Nothing runs before `start`, `launch` or a `with` block. `settings` may be changed between a stop and a start.
 
-    KEEP=1 leaves the folder of the brokers."""
+    The folder of the brokers is made in `parent`, or else among the temporary files. KEEP=1 leaves it."""
 
-    def __init__(self, size: int, settings: Mapping[str, Any] | None = None, listeners: tuple[str, ...] = LISTENERS) -> None:
-        self.folder, self.listeners = Path(tempfile.mkdtemp(prefix="millrace-cluster-")), listeners
+    def __init__(self, size: int, settings: Mapping[str, Any] | None = None, listeners: tuple[str, ...] = LISTENERS, parent: str | None = None) -> None:
+        self.folder, self.listeners = Path(tempfile.mkdtemp(prefix="millrace-cluster-", dir=parent)), listeners
         self.brokers = [Broker(node, self.folder, {name: free_port() for name in listeners}) for node in range(size)]
         self.kafka = bootstrap(broker.ports["KAFKA"] for broker in self.brokers if "KAFKA" in listeners)
         self.settings: dict[str, Any] = {
@@ -40,6 +41,15 @@ class Standalone(Cluster):
         }
         # It is closed with the cluster.
         self.resources = contextlib.ExitStack()
+
+    def measured(self, binary: str) -> Self:
+        """For a benchmark: the brokers run that program, with the settings of local mode and a limit on open files."""
+        del self.settings["group.initial.rebalance.delay.ms"]
+        self.settings.setdefault("min.insync.replicas", max(1, self.settings["default.replication.factor"] - 1))
+        self.settings["millrace.cluster.brokers"] = self.peers(len(self.brokers))
+        for broker in self.brokers:
+            broker.binary, broker.before_exec = binary, program.limit_open_files
+        return self
 
     def certified(self) -> Self:
         """Gives the brokers a certificate, for listeners such as AMQPS. Clients trust it through `tls`."""

@@ -1,14 +1,13 @@
-"""Runs `mbench` in the modes that take one step for each line of their input."""
+"""Runs the MQTT load generator `mbench` in the modes that take one step for each line of their input."""
 
 import contextlib
 import json
-import os
 import subprocess
 from collections.abc import Iterator
+from pathlib import Path
 from typing import Any
 
-from servers import HERE
-from tool_output import Invalid
+PROGRAM = Path(__file__).resolve().parents[1] / "peers/bin/mbench"
 
 
 class Generator:
@@ -21,7 +20,7 @@ class Generator:
 
     def result(self) -> Any:
         if not (line := self.output.readline()):
-            raise Invalid(f"mbench exited with status {self.process.wait()}")
+            raise RuntimeError(f"mbench exited with status {self.process.wait()}")
         return json.loads(line)
 
     def step(self, *words: object) -> Any:
@@ -31,7 +30,7 @@ class Generator:
 
 @contextlib.contextmanager
 def mbench(mode: str, addresses: str, *flags: object) -> Iterator[Generator]:
-    command = [os.path.join(HERE, "bin/mbench"), mode, "-addresses", addresses, *map(str, flags)]
+    command = [str(PROGRAM), mode, "-addresses", addresses, *map(str, flags)]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as process:
         try:
             yield Generator(process)

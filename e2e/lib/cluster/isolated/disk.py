@@ -8,6 +8,7 @@ import pathlib
 import shutil
 import struct
 import subprocess
+from collections.abc import Iterator
 
 # Takes room only where it is written.
 SIZE_BYTES = 8 << 30
@@ -33,7 +34,7 @@ class Disk:
         subprocess.run(["umount", self.directory], check=True)
 
     @contextlib.contextmanager
-    def full(self, free_bytes: int = 0):
+    def full(self, free_bytes: int = 0) -> Iterator[None]:
         """Only `free_bytes` are left meanwhile, and the blocks that the broker frees."""
         ballast = self.directory / "ballast"
         try:
