@@ -79,6 +79,28 @@ pub fn write<M: Encode>(
     body: &[u8],
 ) {
     out.reserve(body.len() + properties.len() + 256);
+    write_with(
+        out,
+        channel,
+        frame_max,
+        method,
+        properties,
+        body,
+        |out, part| out.put_slice(part),
+    );
+}
+
+/// As [`write()`], but `put` appends each part of the body. It may take the contents of `out`, and keep the part behind them.
+#[inline]
+pub(crate) fn write_with<M: Encode>(
+    out: &mut BytesMut,
+    channel: u16,
+    frame_max: usize,
+    method: &M,
+    properties: &[u8],
+    body: &[u8],
+    mut put: impl FnMut(&mut BytesMut, &[u8]),
+) {
     crate::method::write(out, channel, method);
     frame::write(out, frame::Kind::Header, channel, |out| {
         out.put_u16(basic::CLASS_ID);
@@ -88,7 +110,9 @@ pub fn write<M: Encode>(
     });
     let payload_max = frame_max.saturating_sub(frame::OVERHEAD).max(1);
     for part in body.chunks(payload_max) {
-        frame::write(out, frame::Kind::Body, channel, |out| out.put_slice(part));
+        frame::write_sized(out, frame::Kind::Body, channel, part.len(), |out| {
+            put(out, part)
+        });
     }
 }
 

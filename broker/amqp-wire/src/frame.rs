@@ -118,6 +118,22 @@ pub fn write(out: &mut BytesMut, kind: Kind, channel: u16, fill: impl FnOnce(&mu
     out.put_u8(END);
 }
 
+/// As [`write()`], for a payload of a known size. `fill` need not leave the frame in `out`.
+#[inline]
+pub(crate) fn write_sized(
+    out: &mut BytesMut,
+    kind: Kind,
+    channel: u16,
+    size: usize,
+    fill: impl FnOnce(&mut BytesMut),
+) {
+    let [c1, c0] = channel.to_be_bytes();
+    let [l3, l2, l1, l0] = u32::try_from(size).unwrap_or(u32::MAX).to_be_bytes();
+    out.put_slice(&[kind as u8, c1, c0, l3, l2, l1, l0]);
+    fill(out);
+    out.put_u8(END);
+}
+
 /// Appends a heartbeat.
 pub fn write_heartbeat(out: &mut BytesMut) {
     write(out, Kind::Heartbeat, 0, |_| {});

@@ -68,7 +68,13 @@ pub fn write(
 /// Makes the frame that begins at `start` end where `out` ends.
 #[inline]
 pub fn seal(out: &mut BytesMut, start: usize) {
-    let size = length(out.len() - start);
+    seal_before(out, start, 0);
+}
+
+/// As [`seal`], for a frame with `following` more bytes that are not in `out` yet.
+#[inline]
+pub fn seal_before(out: &mut BytesMut, start: usize, following: usize) {
+    let size = length(out.len() - start + following);
     if let Some(place) = out.get_mut(start..start + 4) {
         place.copy_from_slice(&size.to_be_bytes());
     }

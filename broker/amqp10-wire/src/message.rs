@@ -107,18 +107,29 @@ impl<'a> Sections<'a> {
     }
 
     /// Appends the bare message and the footer of a stored message, as they were published.
-    pub fn write_bare(&self, mut payload: &[u8], out: &mut BytesMut) {
+    pub fn write_bare(&self, payload: &[u8], out: &mut BytesMut) {
+        self.write_bare_with(payload, out, |out, part| out.put_slice(part));
+    }
+
+    /// As [`Self::write_bare`], but `put` appends each part of the payload.
+    #[inline]
+    pub fn write_bare_with(
+        &self,
+        mut payload: &[u8],
+        out: &mut BytesMut,
+        mut put: impl FnMut(&mut BytesMut, &[u8]),
+    ) {
         if self.data_sections > 1 || self.body.end < self.bytes.len() {
             out.put_slice(self.part(self.bare_at..self.body.start));
             let mut rest = self.part(self.body.clone());
             while let Some((head, bytes)) = data_head(&mut rest) {
                 out.put_slice(head);
-                out.put_slice(take(&mut payload, bytes).unwrap_or_default());
+                put(out, take(&mut payload, bytes).unwrap_or_default());
             }
             out.put_slice(self.part(self.body.end..self.bytes.len()));
         } else {
             out.put_slice(self.part(self.bare_at..self.bytes.len()));
-            out.put_slice(payload);
+            put(out, payload);
         }
     }
 
@@ -217,6 +228,18 @@ pub fn request(mut bytes: &[u8]) -> Result<(Properties<'_>, Value<'_>), Invalid>
         }
     }
     Ok((sections.properties, body))
+}
+
+/// Appends a data section up to its content, which has `len` bytes.
+#[inline]
+pub fn write_data_head(out: &mut BytesMut, len: usize) {
+    match u8::try_from(len) {
+        Ok(len) => out.put_slice(&[0x00, 0x53, DATA, 0xa0, len]),
+        Err(_) => {
+            out.put_slice(&[0x00, 0x53, DATA, 0xb0]);
+            out.put_u32(crate::writer::length(len));
+        }
+    }
 }
 
 /// Whether `payload` is a body in its encoding, perhaps with a footer.

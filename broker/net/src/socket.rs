@@ -3,11 +3,12 @@
 //! After [`Socket::upgrade`] the same methods read and write the payloads of a WebSocket.
 
 mod decoder;
+mod parts;
 mod upgrade;
 mod websocket;
 
 use std::cell::RefCell;
-use std::io;
+use std::io::{self, IoSlice};
 use std::time::Duration;
 
 use bytes::{Buf, BytesMut};
@@ -15,6 +16,7 @@ use tokio::io::AsyncWriteExt as _;
 use tokio::time::timeout;
 
 use super::{Reader, Stream, Writer};
+pub use parts::Parts;
 pub use upgrade::{LOCAL_PAGES, Service};
 pub use websocket::Messages;
 use websocket::WebSocket;
@@ -27,6 +29,9 @@ const READ_LEN: usize = 256 * 1024;
 
 /// The same where what is read may have to stay in the input, uncounted.
 const SHORT_READ_LEN: usize = 16 * 1024;
+
+/// Parts of the output in one system call.
+const WRITE_PARTS_MAX: usize = 64;
 
 /// How long a closed connection is drained, so that the client can read why.
 pub const DRAIN: Duration = Duration::from_millis(500);
@@ -180,8 +185,8 @@ impl Socket {
 
     /// Writes as much of `output` as the socket takes. Never waits; `true` if anything went out.
     pub fn try_write(&mut self, output: &mut BytesMut) -> io::Result<bool> {
-        if let Some(websocket) = &mut self.websocket {
-            return websocket.write(&self.writer, output, &mut Messages::default());
+        if self.is_websocket() {
+            return self.try_write_parts(&mut Parts::default(), output);
         }
         let mut wrote = false;
         while !output.is_empty() {
@@ -199,36 +204,71 @@ impl Socket {
         Ok(wrote)
     }
 
-    /// As [`Self::try_write`]. A WebSocket sends each of `messages` as one frame.
+    /// As [`Self::try_write`], for `parts` and then `output`.
+    pub fn try_write_parts(
+        &mut self,
+        parts: &mut Parts,
+        output: &mut BytesMut,
+    ) -> io::Result<bool> {
+        self.try_write_messages(parts, output, &mut Messages::default())
+    }
+
+    /// As [`Self::try_write_parts`]. A WebSocket sends each of `messages` as one frame.
     pub fn try_write_messages(
         &mut self,
+        parts: &mut Parts,
         output: &mut BytesMut,
         messages: &mut Messages,
     ) -> io::Result<bool> {
-        match &mut self.websocket {
-            Some(websocket) => websocket.write(&self.writer, output, messages),
-            None => {
-                messages.clear();
-                self.try_write(output)
+        if let Some(websocket) = &mut self.websocket {
+            let wrote = websocket.write(&self.writer, &mut parts.chain(&mut *output), messages)?;
+            if output.is_empty() {
+                *output = BytesMut::new();
+            }
+            return Ok(wrote);
+        }
+        messages.clear();
+        let mut wrote = false;
+        while !parts.is_empty() {
+            let mut all = (&mut *parts).chain(&mut *output);
+            let mut slices = [IoSlice::new(&[]); WRITE_PARTS_MAX];
+            let count = all.chunks_vectored(&mut slices);
+            match self.writer.try_write_vectored(&slices[..count]) {
+                Ok(len) => {
+                    all.advance(len);
+                    wrote |= len > 0;
+                }
+                Err(error) if error.kind() == io::ErrorKind::WouldBlock => return Ok(wrote),
+                Err(error) => return Err(error),
             }
         }
+        Ok(self.try_write(output)? || wrote)
     }
 
     /// Waits until all of `output` is written.
     pub async fn write_all(&mut self, output: &mut BytesMut) -> io::Result<()> {
-        self.write_all_messages(output, &mut Messages::default())
+        self.write_all_parts(&mut Parts::default(), output).await
+    }
+
+    async fn write_all_parts(
+        &mut self,
+        parts: &mut Parts,
+        output: &mut BytesMut,
+    ) -> io::Result<()> {
+        self.write_all_messages(parts, output, &mut Messages::default())
             .await
     }
 
-    /// As [`Self::write_all`]. A WebSocket sends each of `messages` as one frame.
+    /// Waits until `parts` and then `output` are written. A WebSocket sends each of `messages` as one frame.
     pub async fn write_all_messages(
         &mut self,
+        parts: &mut Parts,
         output: &mut BytesMut,
         messages: &mut Messages,
     ) -> io::Result<()> {
-        while !output.is_empty() || self.holds_frames() {
-            self.try_write_messages(output, messages)?;
-            if !output.is_empty() || self.holds_frames() {
+        while parts.len() + output.len() > 0 || self.holds_frames() {
+            self.try_write_messages(parts, output, messages)?;
+            if parts.len() + output.len() > 0 || self.holds_frames() {
                 self.writable().await?;
             }
         }
@@ -237,9 +277,14 @@ impl Socket {
 
     /// Says the end and reads away what still comes: a socket that is closed with unread input is
     /// reset, and the client would never see our last frame.
-    pub async fn finish(mut self, mut output: BytesMut) {
+    pub async fn finish(self, output: BytesMut) {
+        self.finish_parts(Parts::default(), output).await;
+    }
+
+    /// As [`Self::finish`], with `parts` before `output`.
+    pub async fn finish_parts(mut self, mut parts: Parts, mut output: BytesMut) {
         let drain = async {
-            self.write_all(&mut output).await?;
+            self.write_all_parts(&mut parts, &mut output).await?;
             if let Some(websocket) = &mut self.websocket {
                 websocket.close();
                 self.write_all(&mut output).await?;
@@ -254,13 +299,13 @@ impl Socket {
         }
     }
 
-    /// Writes `output`, which ends with `connection.close-ok`, and waits until the client closes the socket.
+    /// Writes `parts` and `output`, which ends with `connection.close-ok`, and waits until the client closes the socket.
     ///
     /// The broker's side stays open, as RabbitMQ's does. A client that reads in one thread and closes in another
     /// would see the end of the stream before it has handled close-ok, and report a broken connection.
-    pub async fn await_client_close(mut self, mut output: BytesMut) {
+    pub async fn await_client_close(mut self, mut parts: Parts, mut output: BytesMut) {
         let wait = async {
-            timeout(CLOSE_TIMEOUT, self.write_all(&mut output)).await??;
+            timeout(CLOSE_TIMEOUT, self.write_all_parts(&mut parts, &mut output)).await??;
             self.discard_input().await
         };
         if let Err(error) = wait.await {

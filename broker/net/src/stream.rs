@@ -210,6 +210,19 @@ impl Writer {
         }
     }
 
+    /// As [`Self::try_write`]. TLS takes no more than its own buffer holds.
+    pub(crate) fn try_write_vectored(&self, slices: &[IoSlice<'_>]) -> io::Result<usize> {
+        match &self.0 {
+            Half::Plain(socket) => socket
+                .as_ref()
+                .ok_or_else(closed)?
+                .try_write_vectored(slices),
+            Half::Tls(shared) => {
+                at_once(|cx| Pin::new(&mut *shared.lock()).poll_write_vectored(cx, slices))
+            }
+        }
+    }
+
     pub fn is_tls(&self) -> bool {
         matches!(self.0, Half::Tls(_))
     }

@@ -6,6 +6,7 @@
 //!
 //! One message keeps its whole pack in memory. Who keeps messages for long counts that ([`Cache`](super::cache::Cache)).
 
+pub mod large;
 mod packer;
 #[cfg(test)]
 mod tests;
@@ -101,6 +102,13 @@ impl Pack {
     #[inline]
     pub fn is(&self, other: &Self) -> bool {
         Arc::ptr_eq(&self.0, &other.0)
+    }
+
+    /// `None` unless it is one [large] message.
+    #[inline]
+    pub fn identity(&self) -> Option<large::Identity> {
+        let is_large = self.encoded_len() > large::BODY_BYTES_MIN && self.len() == 1;
+        is_large.then(|| large::Identity(Arc::downgrade(&self.0)))
     }
 
     #[inline]

@@ -12,6 +12,8 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use tokio::sync::Notify;
 
+use crate::mailbox::charge::Delivering;
+
 pub(super) use broker_config::available;
 
 const SMALL_LIMIT_BYTES: usize = 1 << 30;
@@ -33,6 +35,7 @@ pub(crate) struct Budget {
     bytes_max: AtomicUsize,
     /// A mark was passed, in either direction.
     passed: Notify,
+    pub(crate) delivering: Delivering,
 }
 
 /// What one holder has counted in; counts it out when dropped.
@@ -48,6 +51,7 @@ impl Budget {
             used: AtomicUsize::new(0),
             bytes_max: AtomicUsize::new(bytes_max),
             passed: Notify::new(),
+            delivering: Delivering::default(),
         }
     }
 
@@ -123,10 +127,6 @@ impl Share {
             budget: budget.clone(),
             bytes: 0,
         }
-    }
-
-    pub(crate) fn bytes(&self) -> usize {
-        self.bytes
     }
 
     /// What the holder holds now.

@@ -1,5 +1,6 @@
 //! Where hosts put what a session has to hear. One lock and one wake-up per batch, not per message.
 
+pub(crate) mod charge;
 mod stopwatch;
 
 use std::collections::HashMap;
@@ -9,8 +10,9 @@ use broker_runtime::background::Background;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot};
 
+use self::charge::Charge;
 use self::stopwatch::Stopwatch;
-use super::budget::{Budget, Share};
+use super::budget::Budget;
 use super::pack::{Packs, kept_bytes};
 use super::protocol::{Delivered, Reply, Response};
 
@@ -32,7 +34,7 @@ pub(crate) struct Mailbox {
 pub(crate) struct Waiting {
     pub(crate) response: Response,
     /// What its messages take, if it has any.
-    pub(crate) share: Option<Arc<Share>>,
+    pub(crate) share: Option<Arc<Charge>>,
 }
 
 #[derive(Default)]
@@ -91,7 +93,7 @@ impl Mailbox {
         }
     }
 
-    fn share_of(&self, response: &mut Response) -> Option<Arc<Share>> {
+    fn share_of(&self, response: &mut Response) -> Option<Arc<Charge>> {
         let Response::Deliver { deliveries, .. } = response else {
             return None;
         };
@@ -102,9 +104,8 @@ impl Mailbox {
             repack(deliveries);
             bytes = kept(deliveries);
         }
-        let mut share = Share::of(&self.budget);
-        share.set(bytes);
-        Some(Arc::new(share))
+        let messages = deliveries.iter().map(|d| &d.message);
+        Some(Arc::new(Charge::of(&self.budget, messages, bytes)))
     }
 
     /// Number for a new call and where its reply arrives. `getter`: the consumer that holds what that brings.

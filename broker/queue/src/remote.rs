@@ -22,6 +22,7 @@ mod shard_link;
 mod shards;
 #[cfg(test)]
 mod tests;
+mod turns;
 mod unsent;
 
 use std::collections::{BTreeMap, HashMap};
@@ -44,6 +45,7 @@ use self::doubts::Doubts;
 use self::frame::{Frame, Proposed};
 use self::gathered::Sent;
 use self::pusher::Push;
+use self::turns::Turns;
 use super::beginning;
 use super::inflight::Arrived;
 use super::links::{Batch, Host, Links, unavailable};
@@ -73,6 +75,7 @@ struct Inner {
     boot: u64,
     /// Number of the next [`Suspicion`](super::classic::Suspicion).
     next_suspicion: AtomicU64,
+    turns: Turns,
     to_hosts: Mutex<HashMap<Host, Link>>,
     to_brokers: Mutex<HashMap<BrokerId, mpsc::UnboundedSender<Push>>>,
 }
@@ -124,6 +127,7 @@ impl Remote {
             shards: Shards::new(links.clone(), groups, metrics, dir),
             boot,
             next_suspicion: AtomicU64::new(0),
+            turns: Turns::default(),
             to_hosts: Mutex::default(),
             to_brokers: Mutex::default(),
         }));

@@ -24,15 +24,16 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use broker_runtime::clock::now;
+use bytes::Bytes;
 use machine::metadata::image::Queue;
 use machine::routing::Later;
 use parking_lot::Mutex;
 
 use super::Error;
-use super::budget::Share;
 use super::inflight::Inflight;
 use super::links::{Batch, Links};
 use super::mailbox::Mailbox;
+use super::mailbox::charge::Charge;
 use super::message::Message;
 use super::pack::{Head, Packed};
 pub use super::protocol::Outcome;
@@ -75,8 +76,21 @@ pub struct Delivery {
     pub delivery_count: u32,
     /// For the `x-acquired-count` header: 0 = leave it out.
     pub acquired_count: u32,
-    /// With the last of those that came together: they count in the memory of the queues until that is written.
-    share: Option<Arc<Share>>,
+    /// With the last of those that came together, and with each large one: they count in the memory of the queues until those are written.
+    share: Option<Arc<Charge>>,
+}
+
+impl Delivery {
+    /// The body, without a copy. It counts in the memory of the queues as long as the delivery would.
+    pub fn shared_body(&self) -> Bytes {
+        struct Body(Delivery);
+        impl AsRef<[u8]> for Body {
+            fn as_ref(&self) -> &[u8] {
+                self.0.message.split().1
+            }
+        }
+        Bytes::from_owner(Body(self.clone()))
+    }
 }
 
 #[derive(Clone, Debug)]

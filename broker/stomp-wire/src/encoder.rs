@@ -15,6 +15,9 @@ pub struct Encoder<'a> {
 }
 
 impl<'a> Encoder<'a> {
+    /// A line end follows the NUL byte, as from RabbitMQ.
+    pub const END: &'static [u8] = b"\0\n";
+
     pub fn begin(out: &'a mut BytesMut, version: Version, command: &str) -> Self {
         out.put_slice(command.as_bytes());
         out.put_u8(b'\n');
@@ -34,15 +37,19 @@ impl<'a> Encoder<'a> {
         self
     }
 
-    /// A line end follows the NUL byte, as from RabbitMQ.
     pub fn finish(self, body: &[u8]) {
-        if !body.is_empty() {
-            writeln!(self.out, "content-length:{}", body.len())
-                .expect("a buffer takes every write");
+        let out = self.end_headers(body.len());
+        out.put_slice(body);
+        out.put_slice(Self::END);
+    }
+
+    /// The body and [`Self::END`] must follow. Returns the output.
+    pub fn end_headers(self, body_len: usize) -> &'a mut BytesMut {
+        if body_len > 0 {
+            writeln!(self.out, "content-length:{body_len}").expect("a buffer takes every write");
         }
         self.out.put_u8(b'\n');
-        self.out.put_slice(body);
-        self.out.put_slice(b"\0\n");
+        self.out
     }
 
     /// STOMP 1.0 has no escapes. It gets only those without which the frame would break.

@@ -1,5 +1,7 @@
 //! What the broker says: answers, deliveries, closes.
 
+use bytes::{Bytes, BytesMut};
+
 use super::channel::Channel;
 use super::{Closed, Event, Phase, Session};
 use crate::content;
@@ -38,6 +40,30 @@ impl Session {
                 method,
                 properties,
                 body,
+            );
+        }
+    }
+
+    /// As [`Self::send_content`], without a copy of the body. `share` takes the output so far, and the part of the body that follows it.
+    pub fn send_shared_content<M: Encode>(
+        &mut self,
+        channel: u16,
+        method: &M,
+        properties: &[u8],
+        body: &Bytes,
+        mut share: impl FnMut(&mut BytesMut, Bytes),
+    ) {
+        if self.is_open(channel) {
+            let frame_max = self.frame_max();
+            let put = |out: &mut BytesMut, part: &[u8]| share(out, body.slice_ref(part));
+            content::write_with(
+                &mut self.output,
+                channel,
+                frame_max,
+                method,
+                properties,
+                body,
+                put,
             );
         }
     }

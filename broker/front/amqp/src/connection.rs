@@ -31,7 +31,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use amqp_wire::session::{Closed, Event as WireEvent, Session as Wire};
+use amqp_wire::session::{Closed, Event as WireEvent};
 use amqp_wire::{Exception, ReplyCode};
 use broker_auth::Origin;
 use broker_net::PendingLogin;
@@ -47,6 +47,7 @@ use machine::routing;
 use tokio_util::sync::CancellationToken;
 
 use super::channel::Channel;
+use super::wire::Wire;
 use broker_vhost::Front;
 use broker_vhost::direct_reply::{Inbox, Reply};
 use broker_vhost::metrics::Metrics;
@@ -149,7 +150,7 @@ async fn open(
         access_state: Revocation::new(&opened.client, access_changes),
         new_secret: None,
         tally: front.metrics.publishes.tally(&opened.client.vhost),
-        wire: opened.wire,
+        wire: Wire::new(opened.wire),
         socket: opened.socket,
         coalescing: Coalescing::new(front.config.coalesces_reads && is_tcp),
         pace: Pace::new(front),
@@ -293,10 +294,10 @@ impl Connection {
                 }
                 close_by = None;
             }
-            let before = self.wire.output().len();
-            if self.socket.try_write(self.wire.output())? {
+            let before = self.wire.unsent_bytes();
+            if self.wire.write(&mut self.socket)? {
                 self.wire.sent(self.clock.now_ms());
-                let sent = before - self.wire.output().len();
+                let sent = before - self.wire.unsent_bytes();
                 self.sent_bytes += sent as u64;
                 self.pace.wrote(sent);
             }
@@ -388,13 +389,13 @@ impl Connection {
     /// Is there something to do that only the bound of the output had put off?
     fn has_backlog(&mut self) -> bool {
         let put_off = self.input_cut || !self.pending.is_empty();
-        put_off && self.wire.output().len() < OUTPUT_BYTES_MAX
+        put_off && self.wire.unsent_bytes() < OUTPUT_BYTES_MAX
     }
 
     /// Nothing waits for the socket, so queues may hand out more: asking them again states that
     /// everything they gave is written.
     fn can_deliver(&mut self) -> bool {
-        self.pending.is_empty() && self.wire.output().is_empty() && !self.access_state.is_lost()
+        self.pending.is_empty() && self.wire.unsent_bytes() == 0 && !self.access_state.is_lost()
     }
 
     /// Is the socket read, as far as that is not up to the client's own reading?
@@ -431,9 +432,9 @@ impl Connection {
         stop: &CancellationToken,
         deadline: Option<tokio::time::Instant>,
     ) -> Woken {
-        let output = !self.wire.output().is_empty() || self.socket.has_unsent();
+        let output = self.wire.unsent_bytes() > 0 || self.socket.has_unsent();
         let deliver = self.can_deliver();
-        let room = self.wire.output().len() < OUTPUT_BYTES_MAX;
+        let room = self.wire.unsent_bytes() < OUTPUT_BYTES_MAX;
         let capacity = self.session.capacity().now_or_never().is_some();
         let contents = self.pace.has_room();
         let left = self.publish_held || self.session_full;
@@ -481,7 +482,7 @@ impl Connection {
         self.wire
             .hold_publishes(is_behind || self.session.is_short());
         loop {
-            if self.wire.output().len() >= OUTPUT_BYTES_MAX {
+            if self.wire.unsent_bytes() >= OUTPUT_BYTES_MAX {
                 self.input_cut = true;
                 return None;
             }

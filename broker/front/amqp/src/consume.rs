@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use amqp_wire::content;
 use amqp_wire::method::basic;
-use amqp_wire::session::Session as Wire;
 use broker_queue::{ConsumeRequest, Consumer, Delivery, Outcome, Receipt, Session};
 use broker_queue_store::values;
 use broker_vhost::consumer;
@@ -17,6 +16,7 @@ use super::channel::{Channel, Mode, Tag, Terms};
 use super::reply_code;
 use super::transaction::Transaction;
 use super::unacked::Unacked;
+use super::wire::Wire;
 
 /// Deliveries that a channel with a window of its own may hold back, over all its consumers.
 const HELD_MAX: usize = 20_000;
@@ -189,7 +189,7 @@ fn send(
     };
     let changed = changed_properties(delivery, &head);
     let properties = changed.as_deref().unwrap_or(head.properties);
-    wire.send_content(number, &method, properties, body);
+    wire.send_message(number, &method, properties, body, || delivery.shared_body());
     sent.count(known.no_ack, delivery.redelivered);
 }
 
@@ -217,7 +217,7 @@ pub(super) fn send_got(
     };
     let changed = changed_properties(delivery, &head);
     let properties = changed.as_deref().unwrap_or(head.properties);
-    wire.send_content(number, &method, properties, body);
+    wire.send_message(number, &method, properties, body, || delivery.shared_body());
 }
 
 /// Carries out an ack, nack or reject, now or at commit.

@@ -19,6 +19,7 @@ mod in_process;
 mod reply_code;
 mod transaction;
 mod unacked;
+mod wire;
 
 use std::sync::Arc;
 

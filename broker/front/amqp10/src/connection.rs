@@ -173,7 +173,7 @@ impl Connection {
             Woken::Readable(ready) => {
                 ready.and_then(|()| self.read())?;
                 // Events that queues have sent meanwhile go out with the answers.
-                if self.cx.out.is_empty() {
+                if !self.cx.has_output() {
                     self.take_events(events.try_recv());
                 }
                 // `readable` does not yield while the client keeps sending.
@@ -221,9 +221,9 @@ impl Connection {
             unfinished_bytes += session.unfinished_bytes();
         }
         cx.queues.flush();
-        let before = cx.out.len();
-        if self.socket.try_write(&mut cx.out)? {
-            let sent = before - cx.out.len();
+        let before = cx.output_bytes();
+        if self.socket.try_write_parts(&mut cx.parts, &mut cx.out)? {
+            let sent = before - cx.output_bytes();
             self.sent_at = Instant::now();
             self.sent_bytes += sent as u64;
             self.pace.wrote(sent);
@@ -260,7 +260,7 @@ impl Connection {
     ) -> Woken {
         let (reads, has_room) = (self.listens() && self.cx.has_room(), self.pace.has_room());
         // Asking for events states that all earlier deliveries are written.
-        let delivers = self.cx.out.is_empty();
+        let delivers = !self.cx.has_output();
         let writes = !delivers || self.socket.has_unsent();
         let publishes =
             self.cx.overdraft_bytes > 0 || self.sessions.values().any(Session::has_publishers);
@@ -288,8 +288,7 @@ impl Connection {
 
     fn deadline(&mut self) -> Option<Instant> {
         // Deliveries behind a shut window hold memory as those behind a full socket do.
-        let has_output =
-            !self.cx.out.is_empty() || self.sessions.values().any(Session::is_congested);
+        let has_output = self.cx.has_output() || self.sessions.values().any(Session::is_congested);
         let listens = self.listens();
         let slow = self
             .pace
@@ -316,7 +315,7 @@ impl Connection {
         if interval.is_zero() && self.pause == Some(Pause::Overdraft) && self.cx.consumers > 0 {
             interval = PROBE_INTERVAL;
         }
-        (!interval.is_zero() && self.cx.out.is_empty()).then(|| self.sent_at + interval)
+        (!interval.is_zero() && !self.cx.has_output()).then(|| self.sent_at + interval)
     }
 
     fn check_deadlines(&mut self) -> Result<(), End> {

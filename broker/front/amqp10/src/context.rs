@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use amqp10_wire::Error;
+use broker_net::socket::Parts;
 use broker_queue::{ChannelId, Outcome, Receipt};
 use broker_vhost::consumer;
 use broker_vhost::direct_reply::Inbox;
@@ -27,6 +28,8 @@ const OVERDRAFT_BYTES_MAX: usize = 16 << 20;
 const SHORT_OVERDRAFT_BYTES_MAX: usize = 1 << 20;
 
 pub(crate) struct Context {
+    /// Goes out before `out`.
+    pub parts: Parts,
     pub out: BytesMut,
     pub client: Arc<Client>,
     pub config: Arc<Config>,
@@ -60,6 +63,7 @@ impl Context {
         queues: broker_queue::Session,
     ) -> Self {
         Self {
+            parts: Parts::default(),
             out: BytesMut::new(),
             publisher: Publisher::trusting_known_routes(&client),
             waiting_bytes: MemoryCharge::of(&client.front.waiting_bytes),
@@ -79,8 +83,17 @@ impl Context {
     }
 
     #[inline]
+    pub(crate) fn output_bytes(&self) -> usize {
+        self.parts.len() + self.out.len()
+    }
+
+    pub(crate) fn has_output(&self) -> bool {
+        self.output_bytes() > 0
+    }
+
+    #[inline]
     pub(crate) fn has_room(&self) -> bool {
-        self.out.len() < OUTPUT_BYTES_MAX
+        self.output_bytes() < OUTPUT_BYTES_MAX
     }
 
     /// Whether the queues take more publishes now.

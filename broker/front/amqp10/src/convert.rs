@@ -10,7 +10,7 @@ mod outbound;
 mod values;
 
 pub(crate) use inbound::properties;
-pub(crate) use outbound::{Occasion, with_sections, write};
+pub(crate) use outbound::{Occasion, with_sections, write, write_with};
 pub(crate) use values::{field, table, write_table};
 
 /// The `type` of a message whose payload is an encoded body.

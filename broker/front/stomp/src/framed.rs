@@ -4,7 +4,8 @@ use std::io;
 use std::pin::pin;
 use std::time::Duration;
 
-use broker_net::socket::{Messages, Socket};
+use broker_net::socket::{Messages, Parts, Socket};
+use broker_queue::Delivery;
 use broker_vhost::slow::Pace;
 use broker_vhost::{Front, input};
 use bytes::{BufMut as _, BytesMut};
@@ -31,6 +32,8 @@ pub(crate) struct Framed {
     pub(crate) is_probing: bool,
     pub(crate) pace: Pace,
     pub(crate) stop: CancellationToken,
+    /// Goes out before `output`.
+    parts: Parts,
     output: BytesMut,
     messages: Messages,
     sent_at: Instant,
@@ -53,6 +56,7 @@ impl Framed {
             is_probing: false,
             pace: Pace::new(front),
             stop,
+            parts: Parts::default(),
             output: BytesMut::new(),
             messages: Messages::new(prefers_text),
             sent_at: Instant::now(),
@@ -62,12 +66,16 @@ impl Framed {
         }
     }
 
+    fn unsent_bytes(&self) -> usize {
+        self.parts.len() + self.output.len()
+    }
+
     pub(crate) fn has_output(&self) -> bool {
-        !self.output.is_empty() || self.socket.has_unsent()
+        self.unsent_bytes() > 0 || self.socket.has_unsent()
     }
 
     pub(crate) fn has_room(&self) -> bool {
-        self.output.len() < OUTPUT_BYTES_MAX
+        self.unsent_bytes() < OUTPUT_BYTES_MAX
     }
 
     /// Spares the copies of an output that grows step by step.
@@ -86,6 +94,28 @@ impl Framed {
         headers(&mut frame);
         frame.finish(body);
         self.end_message(start);
+    }
+
+    /// `body` is that of `delivery`. A large one is not copied.
+    pub(crate) fn send_message(
+        &mut self,
+        delivery: &Delivery,
+        body: &[u8],
+        headers: impl FnOnce(&mut Encoder<'_>),
+    ) {
+        if body.len() < Parts::BODY_BYTES_MIN {
+            return self.send("MESSAGE", body, headers);
+        }
+        let start = self.output.len();
+        let mut frame = Encoder::begin(&mut self.output, self.version, "MESSAGE");
+        headers(&mut frame);
+        frame.end_headers(body.len());
+        if self.socket.is_websocket() {
+            self.messages
+                .push(&[&self.output[start..], body, Encoder::END]);
+        }
+        self.parts.share(&mut self.output, delivery.shared_body());
+        self.output.put_slice(Encoder::END);
     }
 
     pub(crate) fn send_receipt(&mut self, receipt: &[u8]) {
@@ -112,18 +142,18 @@ impl Framed {
 
     fn end_message(&mut self, start: usize) {
         if self.socket.is_websocket() {
-            self.messages.push(self.output.len() - start);
+            self.messages.push(&[&self.output[start..]]);
         }
     }
 
     /// Never waits.
     pub(crate) fn write(&mut self) -> io::Result<()> {
-        let before = self.output.len();
+        let before = self.unsent_bytes();
         if self
             .socket
-            .try_write_messages(&mut self.output, &mut self.messages)?
+            .try_write_messages(&mut self.parts, &mut self.output, &mut self.messages)?
         {
-            let sent = before - self.output.len();
+            let sent = before - self.unsent_bytes();
             self.sent_at = Instant::now();
             self.sent_bytes += sent as u64;
             self.pace.wrote(sent);
@@ -191,9 +221,9 @@ impl Framed {
 
     /// Sends the last output and closes.
     pub(crate) async fn finish(mut self) {
-        let writing = self
-            .socket
-            .write_all_messages(&mut self.output, &mut self.messages);
+        let writing =
+            self.socket
+                .write_all_messages(&mut self.parts, &mut self.output, &mut self.messages);
         if let Ok(Ok(())) = timeout(CLOSE_TIMEOUT, writing).await {
             self.socket.finish(BytesMut::new()).await;
         }

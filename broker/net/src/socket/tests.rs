@@ -161,12 +161,13 @@ async fn text_closes_a_binary_protocol() {
 async fn each_message_is_one_frame_and_few_pongs_wait_behind_it() {
     let (mut socket, mut client) = open(true);
     let sent = [vec![b'a'; 4 << 20], vec![0xff], vec![b'b']];
-    let (mut output, mut messages) = (BytesMut::from(&sent.concat()[..]), Messages::new(true));
-    sent.iter().for_each(|message| messages.push(message.len()));
+    let (mut output, mut messages) = (BytesMut::from(&sent[1..].concat()[..]), Messages::new(true));
+    let mut parts = Parts::from(bytes::Bytes::from(sent[0].clone()));
+    sent.iter().for_each(|message| messages.push(&[message]));
     socket.writable().await.unwrap();
     assert!(
         socket
-            .try_write_messages(&mut output, &mut messages)
+            .try_write_messages(&mut parts, &mut output, &mut messages)
             .unwrap()
     );
     let pings = [
@@ -178,7 +179,7 @@ async fn each_message_is_one_frame_and_few_pongs_wait_behind_it() {
     while read(&mut socket).await.unwrap() != Read::Some {}
     let writing = async {
         socket
-            .write_all_messages(&mut output, &mut messages)
+            .write_all_messages(&mut parts, &mut output, &mut messages)
             .await
             .unwrap();
         assert!(!socket.has_unsent());
@@ -195,4 +196,34 @@ async fn each_message_is_one_frame_and_few_pongs_wait_behind_it() {
         (CLOSE, vec![3, 0xe8]),
     ];
     assert!(others == expected);
+}
+
+#[tokio::test]
+async fn shared_parts_keep_their_place_in_the_output_and_are_freed_once_written() {
+    let (stream, mut client) = Stream::pair().unwrap();
+    let body: bytes::Bytes = (0..1_000_000_u32).map(|n| (n % 251) as u8).collect();
+    let (mut parts, mut output, mut expected) = (Parts::default(), BytesMut::new(), Vec::new());
+    let mut rest = Parts::from(body.slice(..1));
+    rest.push(body.slice(1..));
+    for chunk in body.chunks(3_000) {
+        output.extend_from_slice(b"head");
+        parts.share_from(&mut output, &mut rest, chunk.len());
+        output.extend_from_slice(b"end");
+        expected.extend([b"head", chunk, b"end"].concat());
+    }
+    assert!(rest.is_empty() && !body.is_unique());
+    let mut got = Vec::new();
+    let reading = async {
+        client.read_to_end(&mut got).await.unwrap();
+        assert!(body.is_unique());
+    };
+    let writing = async {
+        let mut socket = Socket::new(stream);
+        socket
+            .write_all_parts(&mut parts, &mut output)
+            .await
+            .unwrap();
+    };
+    tokio::join!(writing, reading);
+    assert!(got == expected);
 }

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::io;
 
-use bytes::{Buf as _, BufMut as _, BytesMut};
+use bytes::{Buf, BufMut as _, BytesMut};
 use parking_lot::Mutex;
 use tungstenite::protocol::frame::FrameHeader;
 use tungstenite::protocol::frame::coding::{CloseCode, Control, Data, OpCode};
@@ -21,7 +21,8 @@ const PONGS_BYTES_MAX: usize = 4 << 10;
 /// The lengths of the messages in an output, in order. A WebSocket sends each as one frame.
 #[derive(Debug, Default)]
 pub struct Messages {
-    lens: VecDeque<usize>,
+    /// Each with whether it goes into a text frame.
+    lens: VecDeque<(usize, bool)>,
     prefers_text: bool,
 }
 
@@ -56,9 +57,11 @@ impl Messages {
         }
     }
 
-    /// The last `len` bytes of the output are one message.
-    pub fn push(&mut self, len: usize) {
-        self.lens.push_back(len);
+    /// The output ends with one message that consists of `parts`. No character spans two of them.
+    pub fn push(&mut self, parts: &[&[u8]]) {
+        let len = parts.iter().map(|part| part.len()).sum();
+        let is_text = self.prefers_text && parts.iter().all(|part| str::from_utf8(part).is_ok());
+        self.lens.push_back((len, is_text));
     }
 
     pub(super) fn clear(&mut self) {
@@ -132,14 +135,14 @@ impl WebSocket {
     pub(super) fn write(
         &mut self,
         writer: &Writer,
-        output: &mut BytesMut,
+        output: &mut impl Buf,
         messages: &mut Messages,
     ) -> io::Result<bool> {
         let outgoing = self.outgoing.get_mut();
         let mut wrote = false;
         while outgoing.flush(writer)? {
-            if output.is_empty() || (outgoing.is_closed && outgoing.left == 0) {
-                *output = BytesMut::new();
+            if !output.has_remaining() || (outgoing.is_closed && outgoing.left == 0) {
+                output.advance(output.remaining());
                 messages.clear();
                 break;
             }
@@ -208,24 +211,25 @@ impl Outgoing {
         }
     }
 
-    fn take_batch(&mut self, output: &mut BytesMut, messages: &mut Messages) {
+    fn take_batch(&mut self, output: &mut impl Buf, messages: &mut Messages) {
         const HEADER_BYTES: usize = 4;
         let headers = HEADER_BYTES * (messages.lens.len() + 2);
         self.unsent
-            .reserve((output.len() + headers).min(BATCH_BYTES + HEADER_BYTES));
-        while !output.is_empty() && self.unsent.len() < BATCH_BYTES {
+            .reserve((output.remaining() + headers).min(BATCH_BYTES + HEADER_BYTES));
+        while output.has_remaining() && self.unsent.len() < BATCH_BYTES {
             let room = BATCH_BYTES - self.unsent.len();
             if self.left == 0 {
                 if !self.controls.is_empty() {
                     return;
                 }
-                self.left = messages.lens.pop_front().unwrap_or(room).min(output.len());
-                let is_text = messages.prefers_text && str::from_utf8(&output[..self.left]).is_ok();
+                let (len, is_text) = messages.lens.pop_front().unwrap_or((room, false));
+                self.left = len.min(output.remaining());
                 let kind = if is_text { Data::Text } else { Data::Binary };
                 put_header(&mut self.unsent, OpCode::Data(kind), self.left);
             }
-            let len = self.left.min(room).min(output.len());
-            self.unsent.put_slice(&output[..len]);
+            let chunk = output.chunk();
+            let len = self.left.min(room).min(chunk.len());
+            self.unsent.put_slice(&chunk[..len]);
             output.advance(len);
             self.left -= len;
         }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use bytes::{BufMut, Bytes, BytesMut};
 
-use super::{BYTES_MAX, Contents, Head, MESSAGES_MAX, Pack, Packed, Place};
+use super::{BYTES_MAX, Contents, Head, MESSAGES_MAX, Pack, Packed, Place, large};
 use crate::codec;
 use crate::message::Message;
 
@@ -16,6 +16,8 @@ const NUMBERS_BYTES: usize = 32;
 pub struct Packer {
     bytes: BytesMut,
     places: Vec<Place>,
+    /// Takes the place of `bytes` while the only message is a large one.
+    large: Option<Pack>,
 }
 
 /// Packs any number of encoded messages, each with something beside it.
@@ -37,7 +39,8 @@ impl Packer {
     /// For a message of about so many bytes. Asked before each push.
     #[inline]
     pub fn has_room(&self, bytes: usize) -> bool {
-        self.len() < MESSAGES_MAX && (self.len() == 0 || self.bytes.len() + bytes <= BYTES_MAX)
+        let fits = self.large.is_none() && self.bytes.len() + bytes <= BYTES_MAX;
+        self.len() < MESSAGES_MAX && (self.len() == 0 || fits)
     }
 
     pub fn push(&mut self, message: &Message) {
@@ -65,7 +68,14 @@ impl Packer {
 
     #[inline]
     fn put(&mut self, envelope_bytes: usize, body: &[u8], envelope: impl FnOnce(&mut BytesMut)) {
+        if body.len() >= large::BODY_BYTES_MIN && self.len() == 0 {
+            envelope(&mut self.bytes);
+            return self.put_large(body);
+        }
         if self.len() == 1 {
+            if let Some(large) = self.large.take() {
+                self.bytes.put_slice(&large.0.bytes);
+            }
             // Where a second comes, more do.
             self.bytes.reserve(BYTES_MAX);
             self.places.reserve(MESSAGES_MAX - 1);
@@ -85,6 +95,15 @@ impl Packer {
         });
     }
 
+    /// The buffer holds its envelope.
+    #[cold]
+    fn put_large(&mut self, body: &[u8]) {
+        let large = large::pack(&self.bytes, body);
+        self.bytes.clear();
+        self.places.extend_from_slice(&large.0.places);
+        self.large = Some(large);
+    }
+
     /// What was pushed since the last time, if anything.
     pub fn seal(&mut self) -> Option<Pack> {
         (self.len() > 0).then(|| self.pack())
@@ -92,6 +111,10 @@ impl Packer {
 
     /// Takes no more memory than it counts.
     pub(super) fn pack(&mut self) -> Pack {
+        if let Some(large) = self.large.take() {
+            self.places.clear();
+            return large;
+        }
         let bytes = if self.len() == 1 && self.bytes.len() > BYTES_MAX {
             let bytes = Vec::from(std::mem::take(&mut self.bytes));
             Bytes::from(bytes.into_boxed_slice())

@@ -74,3 +74,35 @@ fn a_small_delivery_does_not_keep_a_large_neighbour_uncounted() {
         "{kept}"
     );
 }
+
+#[test]
+fn a_large_message_counts_once_until_its_last_consumer_lets_go() {
+    let budget = Arc::new(Budget::new(1 << 30));
+    let message = Message {
+        body: Bytes::from(vec![0; 1 << 20]),
+        ..Message::default()
+    };
+    let bytes = crate::Packed::from(&message).memory_bytes();
+    let take = |position| {
+        let mailbox = Mailbox::new(budget.clone());
+        let delivered = Delivered {
+            acquired_count: 0,
+            position,
+            redelivered: false,
+            delivery_count: 0,
+            message: (&message).into(),
+        };
+        mailbox.put([Response::Deliver {
+            consumer: 1,
+            deliveries: vec![delivered; 2],
+        }]);
+        mailbox.try_take()
+    };
+    let mut taken: Vec<Vec<Waiting>> = (0..60).map(take).collect();
+    while let Some(last) = taken.pop() {
+        assert_eq!(budget.used_bytes(), bytes);
+        let for_the_window = last[0].share.as_ref().map(|charge| charge.bytes());
+        assert_eq!(for_the_window, Some(2 * bytes));
+    }
+    assert_eq!(budget.used_bytes(), 0);
+}

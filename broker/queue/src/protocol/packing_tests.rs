@@ -3,8 +3,9 @@
 
 use broker_queue_store::testing::{message, with_everything};
 use bytes::{Bytes, BytesMut};
+use machine::metadata::feature::Level;
 
-use super::request::{put_requests, requests};
+use super::request::{Repeats, put_requests, requests};
 use super::{Op, Request};
 use crate::codec;
 use crate::message::Message;
@@ -22,7 +23,7 @@ fn publish(queue: u64, first: u64, message: &Message) -> Request {
 
 fn encoded(requests: &[Request]) -> Bytes {
     let mut out = BytesMut::new();
-    put_requests(&mut out, requests);
+    put_requests(&mut out, requests, Repeats::Copied);
     out.freeze()
 }
 
@@ -79,4 +80,32 @@ fn whatever_is_taken_of_damaged_bytes_can_be_read() {
             }
         }
     }
+}
+
+#[test]
+fn a_large_message_for_many_queues_is_encoded_once_from_level_11_on() {
+    const BYTES: usize = 100_000;
+    let large = |byte| Message {
+        body: vec![byte; BYTES].into(),
+        ..Message::default()
+    };
+    let to_all = |(number, message): (u64, Message)| {
+        (1..=3).map(move |queue| publish(queue, number, &message))
+    };
+    let sent: Vec<Request> = (1..)
+        .zip([large(1), message("small"), large(2)])
+        .flat_map(to_all)
+        .collect();
+    for (level, copies) in [(10, 6), (11, 2)] {
+        let mut out = BytesMut::new();
+        put_requests(&mut out, &sent, Repeats::at(Level(level)));
+        assert_eq!(out.len() / BYTES, copies);
+        assert!(requests(&mut out.freeze()).unwrap() == sent);
+    }
+}
+
+#[test]
+fn a_repeat_that_follows_no_publish_is_malformed() {
+    assert!(requests(&mut Bytes::from_static(&[1, 7, 16, 1])).is_err());
+    assert!(requests(&mut Bytes::from_static(&[2, 7, 4, 1, 7, 16, 1])).is_err());
 }

@@ -1,6 +1,7 @@
 //! What sessions ask, as bytes.
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
+use machine::metadata::feature::Level;
 use machine::queue::{Ask, Credit, Grant};
 
 use crate::codec::{
@@ -8,19 +9,56 @@ use crate::codec::{
     uint32,
 };
 use crate::fence::DeletionFence;
-use crate::pack::Packer;
+use crate::pack::{Pack, Packer};
 use crate::protocol::{EncodedAnnotation, Modification, Op, Outcome, QueueId, Request, Resume};
 
 const PUBLISH: u8 = 1;
+/// Publishes the message of the request before it. Of [`REPEATS_LEVEL`].
+const REPEAT: u8 = 16;
+
+const REPEATS_LEVEL: Level = Level(11);
+
+/// How a large message is encoded for its second and later queues.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Repeats {
+    Copied,
+    Referred,
+}
+
+impl Repeats {
+    pub(crate) fn at(level: Level) -> Self {
+        match level >= REPEATS_LEVEL {
+            true => Self::Referred,
+            false => Self::Copied,
+        }
+    }
+
+    /// The number of the publish, if `requests[at]` is encoded as a [`REPEAT`].
+    #[inline]
+    fn of(self, requests: &[Request], at: usize) -> Option<u64> {
+        let publish = |at: usize| match &requests.get(at)?.op {
+            Op::Publish {
+                first, messages, ..
+            } => Some((*first, messages)),
+            _ => None,
+        };
+        let ((number, messages), (_, before)) = (publish(at)?, publish(at.checked_sub(1)?)?);
+        let is_repeat = messages.is(before) && messages.identity().is_some();
+        (is_repeat && self == Self::Referred).then_some(number)
+    }
+}
 
 /// Bytes of a publish beside its message, at most.
 const PUBLISH_BYTES: usize = 21;
 
 /// Each message of a pack is a request of its own here.
-pub(crate) fn put_requests(out: &mut BytesMut, requests: &[Request]) {
+pub(crate) fn put_requests(out: &mut BytesMut, requests: &[Request], repeats: Repeats) {
     let (mut count, mut bytes) = (0, 0);
-    for request in requests {
-        if let Op::Publish { messages, .. } = &request.op {
+    for (at, request) in requests.iter().enumerate() {
+        if repeats.of(requests, at).is_some() {
+            count += 1;
+            bytes += PUBLISH_BYTES;
+        } else if let Op::Publish { messages, .. } = &request.op {
             count += messages.len();
             bytes += messages.encoded_len() + messages.len() * PUBLISH_BYTES;
         } else {
@@ -29,8 +67,15 @@ pub(crate) fn put_requests(out: &mut BytesMut, requests: &[Request]) {
     }
     out.reserve(bytes);
     put_uint(out, count as u64);
-    for request in requests {
-        put_request(out, request);
+    for (at, request) in requests.iter().enumerate() {
+        match repeats.of(requests, at) {
+            Some(publish) => {
+                put_uint(out, request.queue);
+                out.put_u8(REPEAT);
+                put_uint(out, publish);
+            }
+            None => put_request(out, request),
+        }
     }
 }
 
@@ -200,12 +245,19 @@ pub(crate) fn requests(input: &mut Bytes) -> Result<Vec<Request>, Malformed> {
         let queue = uint(input)?;
         match byte(input)? {
             PUBLISH => {
-                // None is numbered so: there would be no number behind it.
-                let publish = Some(uint(input)?).filter(|publish| *publish < u64::MAX);
-                let publish = publish.ok_or(Malformed)?;
+                let publish = publish_number(input)?;
                 message::pass(input, |envelope, body| {
                     read.publish(queue, publish, envelope, body);
                 })?;
+            }
+            REPEAT => {
+                read.seal();
+                let op = Op::Publish {
+                    first: publish_number(input)?,
+                    messages: read.last_message().ok_or(Malformed)?,
+                    copies: None,
+                };
+                read.requests.push(Request { queue, op });
             }
             kind => {
                 read.seal();
@@ -216,6 +268,12 @@ pub(crate) fn requests(input: &mut Bytes) -> Result<Vec<Request>, Malformed> {
     }
     read.seal();
     Ok(read.requests)
+}
+
+fn publish_number(input: &mut Bytes) -> Result<u64, Malformed> {
+    // None is numbered so: there would be no number behind it.
+    let publish = Some(uint(input)?).filter(|publish| *publish < u64::MAX);
+    publish.ok_or(Malformed)
 }
 
 /// Requests so far, and the publishes behind them.
@@ -235,6 +293,15 @@ impl Decoded {
             (self.queue, self.first) = (queue, publish);
         }
         self.packer.push_encoded(envelope, body);
+    }
+
+    /// The result does not depend on how the messages were packed.
+    fn last_message(&self) -> Option<Pack> {
+        match &self.requests.last()?.op {
+            Op::Publish { messages, .. } if messages.len() == 1 => Some(messages.clone()),
+            Op::Publish { messages, .. } => Some((&messages.iter().last()?.unpack()).into()),
+            _ => None,
+        }
     }
 
     fn seal(&mut self) {

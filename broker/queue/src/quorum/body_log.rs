@@ -28,6 +28,9 @@ const INDEX_BYTES_MAX: usize = 256 << 10;
 /// Bytes of bodies that are written at once.
 const APPEND_BYTES: usize = 4 << 20;
 
+/// Held while a shard writes a body of at least [`APPEND_BYTES`]. A batch is a copy, and all shards may have the same message.
+static LARGE_APPEND: Mutex<()> = Mutex::new(());
+
 pub(super) struct BodyLog {
     dir: PathBuf,
     written: Mutex<Written>,
@@ -147,9 +150,12 @@ impl BodyLog {
             .iter()
             .filter(|(at, _)| *at >= end)
             .peekable();
-        while missing.peek().is_some() {
+        while let Some((_, first)) = missing.peek() {
+            let _turn = (first.encoded().len() >= APPEND_BYTES).then(|| LARGE_APPEND.lock());
             let (mut batches, mut bytes) = (Batches::default(), 0);
-            while let Some((at, message)) = missing.next_if(|_| bytes < APPEND_BYTES) {
+            while let Some((at, message)) = missing
+                .next_if(|(_, next)| bytes == 0 || bytes + next.encoded().len() <= APPEND_BYTES)
+            {
                 bytes += message.encoded().len();
                 let unwritten = Unwritten {
                     at: *at,

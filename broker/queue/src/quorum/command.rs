@@ -13,6 +13,7 @@ use super::retention::Recall;
 use super::source::{self, Feed, Source};
 use crate::codec::{self, Malformed};
 use crate::ledger::call::Call;
+use crate::protocol::request::Repeats;
 use crate::protocol::{QueueId, Request, SessionKey, request};
 
 /// Who sends a batch: one broker in one life, numbering its batches to this shard from 1.
@@ -290,6 +291,10 @@ impl Command {
 }
 
 pub(crate) fn encode_batch(origin: Origin, batches: &Batches) -> Bytes {
+    encode_batch_with(origin, batches, Repeats::Copied)
+}
+
+pub(crate) fn encode_batch_with(origin: Origin, batches: &Batches, repeats: Repeats) -> Bytes {
     let mut out = BytesMut::new();
     out.put_u8(BATCH);
     let key = SessionKey {
@@ -301,7 +306,7 @@ pub(crate) fn encode_batch(origin: Origin, batches: &Batches) -> Bytes {
     codec::put_uint(&mut out, batches.len() as u64);
     for (session, requests) in batches {
         codec::put_uint(&mut out, *session);
-        request::put_requests(&mut out, requests);
+        request::put_requests(&mut out, requests, repeats);
     }
     out.freeze()
 }

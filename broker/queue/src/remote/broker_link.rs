@@ -17,6 +17,7 @@ use super::gathered::{Gathered, Sent};
 use super::unsent::Unsent;
 use super::{MALFORMED, Remote};
 use crate::links::{Host, Links, unavailable};
+use crate::protocol::request::Repeats;
 use crate::protocol::{Op, Request, SessionKey};
 use crate::quorum::command::Batches;
 
@@ -106,7 +107,8 @@ async fn send(remote: &Remote, to: BrokerId, gathered: &Gathered) -> Result<(), 
     if gathered.batches.is_empty() {
         return Ok(());
     }
-    let encoded = Frame::encode_classic(&gathered.batches);
+    let repeats = Repeats::at(remote.0.links.image().level);
+    let encoded = Frame::encode_classic(&gathered.batches, repeats);
     let since = gathered.since.unwrap_or_else(clock::now);
     call(&remote.0.mesh, to, encoded, since).await
 }

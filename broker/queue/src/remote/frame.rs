@@ -7,6 +7,7 @@ use uuid::Uuid;
 use super::pusher::Push;
 use crate::codec::{self, Malformed};
 use crate::pressure::Shortage;
+use crate::protocol::request::Repeats;
 use crate::protocol::{QueueId, request, response};
 use crate::quorum::command::Batches;
 
@@ -58,13 +59,13 @@ const CONSUMERS: u8 = 10;
 
 impl Frame {
     /// Encodes [`Self::Classic`] without taking the batches.
-    pub(super) fn encode_classic(batches: &Batches) -> Bytes {
+    pub(super) fn encode_classic(batches: &Batches, repeats: Repeats) -> Bytes {
         let mut out = BytesMut::new();
         out.put_u8(CLASSIC);
         codec::put_uint(&mut out, batches.len() as u64);
         for (session, requests) in batches {
             codec::put_uint(&mut out, *session);
-            request::put_requests(&mut out, requests);
+            request::put_requests(&mut out, requests, repeats);
         }
         out.freeze()
     }
@@ -78,7 +79,7 @@ impl Frame {
                 out.put_u32(shard.0);
                 out.put_slice(command);
             }
-            Self::Classic(batches) => return Self::encode_classic(batches),
+            Self::Classic(batches) => return Self::encode_classic(batches, Repeats::Copied),
             Self::Push(pushes) => {
                 out.put_u8(PUSH);
                 codec::put_uint(&mut out, pushes.len() as u64);

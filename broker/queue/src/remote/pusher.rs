@@ -8,10 +8,12 @@ use model::BrokerId;
 use tokio::sync::mpsc;
 
 use super::frame::Frame;
-use crate::protocol::Response;
+use crate::protocol::{Delivered, Reply, Response};
 
 /// Pushes of one frame.
 const PUSHES_MAX: usize = 1_024;
+/// Bytes of messages in one frame, which is a copy of them. A larger message goes alone.
+const FRAME_BYTES_MAX: usize = 8 << 20;
 /// Between two tries to tell a peer that something was lost.
 const RETRY: Duration = Duration::from_millis(100);
 
@@ -23,12 +25,83 @@ pub(super) struct Push {
 pub(super) async fn run(broker: BrokerId, mesh: Mesh, mut pushes: mpsc::UnboundedReceiver<Push>) {
     let mut waiting = Vec::new();
     while pushes.recv_many(&mut waiting, PUSHES_MAX).await > 0 {
-        let frame = Frame::Push(std::mem::take(&mut waiting)).encode();
-        if let Err(error) = mesh.call(broker, Service::Queue, frame).await {
-            tracing::debug!(%broker, %error, "responses to a broker may be lost");
-            resync(broker, mesh.clone()).await;
+        for pushes in frames(std::mem::take(&mut waiting)) {
+            let frame = Frame::Push(pushes).encode();
+            if let Err(error) = mesh.call(broker, Service::Queue, frame).await {
+                tracing::debug!(%broker, %error, "responses to a broker may be lost");
+                resync(broker, mesh.clone()).await;
+            }
         }
     }
+}
+
+/// The pushes of each frame, in order.
+fn frames(pushes: Vec<Push>) -> Vec<Vec<Push>> {
+    if pushes.iter().map(push_bytes).sum::<usize>() <= FRAME_BYTES_MAX {
+        return vec![pushes];
+    }
+    let divided = pushes.into_iter().flat_map(|Push { session, responses }| {
+        let responses = responses.into_iter().flat_map(divide);
+        let runs = runs(responses, response_bytes).into_iter();
+        runs.map(move |responses| Push { session, responses })
+    });
+    runs(divided, push_bytes)
+}
+
+fn divide(response: Response) -> Vec<Response> {
+    let Response::Deliver {
+        consumer,
+        deliveries,
+    } = response
+    else {
+        return vec![response];
+    };
+    let runs = runs(deliveries, delivery_bytes).into_iter();
+    runs.map(|deliveries| Response::Deliver {
+        consumer,
+        deliveries,
+    })
+    .collect()
+}
+
+/// Groups neighbours while they fit one frame.
+fn runs<T>(items: impl IntoIterator<Item = T>, bytes: fn(&T) -> usize) -> Vec<Vec<T>> {
+    let (mut runs, mut used) = (Vec::<Vec<T>>::new(), 0);
+    for item in items {
+        let bytes = bytes(&item);
+        used += bytes;
+        match runs.last_mut() {
+            Some(run) if used <= FRAME_BYTES_MAX => run.push(item),
+            _ => {
+                runs.push(vec![item]);
+                used = bytes;
+            }
+        }
+    }
+    runs
+}
+
+fn push_bytes(push: &Push) -> usize {
+    push.responses.iter().map(response_bytes).sum()
+}
+
+fn response_bytes(response: &Response) -> usize {
+    match response {
+        Response::Deliver { deliveries, .. }
+        | Response::Called {
+            reply: Reply::Browsed(deliveries),
+            ..
+        } => deliveries.iter().map(delivery_bytes).sum(),
+        Response::Called {
+            reply: Reply::Got(Some((delivered, _))),
+            ..
+        } => delivery_bytes(delivered),
+        _ => 0,
+    }
+}
+
+fn delivery_bytes(delivered: &Delivered) -> usize {
+    delivered.message.encoded().len()
 }
 
 /// Tells `broker` that something may be lost. A peer that stops answering is told when it is back.
@@ -43,5 +116,49 @@ pub(super) async fn resync(broker: BrokerId, mesh: Mesh) {
             return;
         }
         sleep(RETRY).await;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::message::Message;
+
+    #[test]
+    fn large_deliveries_are_spread_over_frames_in_order() {
+        let message = Message {
+            body: vec![0; FRAME_BYTES_MAX / 3].into(),
+            ..Message::default()
+        };
+        let delivered = |position| Delivered {
+            position,
+            redelivered: false,
+            delivery_count: 0,
+            acquired_count: 0,
+            message: (&message).into(),
+        };
+        let deliver = |positions: std::ops::Range<u64>| Response::Deliver {
+            consumer: 1,
+            deliveries: positions.map(delivered).collect(),
+        };
+        let confirm = || Response::Confirmed { publishes: vec![1] };
+        let pushes = [
+            (1, vec![deliver(0..3), confirm()]),
+            (2, vec![deliver(3..4)]),
+            (3, vec![deliver(4..5)]),
+        ];
+        let pushes = pushes.map(|(session, responses)| Push { session, responses });
+        let open = |frame: Vec<Push>| {
+            Vec::from_iter(frame.into_iter().map(|push| (push.session, push.responses)))
+        };
+        let expected = [
+            vec![(1, vec![deliver(0..2)])],
+            vec![
+                (1, vec![deliver(2..3), confirm()]),
+                (2, vec![deliver(3..4)]),
+            ],
+            vec![(3, vec![deliver(4..5)])],
+        ];
+        assert!(frames(pushes.into()).into_iter().map(open).eq(expected));
     }
 }

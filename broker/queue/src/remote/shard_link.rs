@@ -20,8 +20,9 @@ use super::intake::Intake;
 use super::linger::Linger;
 use crate::codec::{self, Malformed};
 use crate::links::{Links, unavailable};
+use crate::protocol::request::Repeats;
 use crate::protocol::{Op, Request, Response, SessionKey, response};
-use crate::quorum::command::{Batches, Origin, encode_batch, superseding};
+use crate::quorum::command::{Batches, Origin, encode_batch_with, superseding};
 
 #[cfg(test)]
 mod tests;
@@ -78,13 +79,14 @@ pub(super) async fn run(
                 seq: origin.seq + 1,
                 ..origin
             };
-            let command = encode_batch(next, &part);
+            let turn = remote.0.turns.take(&part).await;
+            let command = encode_batch_with(next, &part, Repeats::at(links.image().level));
             if command.len() > remote.0.shards.command_bytes_max() {
                 parts.extend(divide(&links, shard, part));
                 continue;
             }
             origin = next;
-            let answer = propose(&remote, shard, &command, leader).await;
+            let answer = turn.run(propose(&remote, shard, &command, leader)).await;
             // Before anybody hears the answer: what that brings about is expected anyway.
             has_waited = !waiting.is_empty();
             match answer.reply.map(|reply| hand_out(&links, reply)) {

@@ -9,10 +9,10 @@ use machine::metadata::image::Queue;
 
 use super::drains::Drains;
 use super::{Caller, Consumer, Event, Notice, Shared, delivery};
-use crate::budget::Share;
 use crate::host::UNLIMITED_PREFETCH;
 use crate::links::{Batch, Host, Links};
 use crate::mailbox::Waiting;
+use crate::mailbox::charge::Charge;
 use crate::protocol::{Delivered, Op, Outcome, QueueId, Refusal, Request, Response};
 
 /// The hearing half.
@@ -255,7 +255,7 @@ impl Events {
         &mut self,
         consumer: u32,
         deliveries: Vec<Delivered>,
-        share: Option<&Arc<Share>>,
+        share: Option<&Arc<Charge>>,
     ) -> Option<Event> {
         let served = self.shared.served(consumer)?;
         let unwritten = self.unwritten.entry(consumer).or_default();
@@ -266,7 +266,13 @@ impl Events {
             unwritten.positions.extend(positions);
         }
         let deliveries = deliveries.into_iter();
-        let deliveries = deliveries.map(|delivered| delivery(Consumer(consumer), delivered));
+        let deliveries = deliveries.map(|delivered| {
+            let mut delivery = delivery(Consumer(consumer), delivered);
+            if delivery.message.place().0.identity().is_some() {
+                delivery.share = share.cloned();
+            }
+            delivery
+        });
         let mut deliveries: Vec<_> = deliveries.collect();
         if let Some(last) = deliveries.last_mut() {
             last.share = share.cloned();

@@ -3,6 +3,7 @@
 use std::vec;
 
 use amqp_wire::method::basic;
+use broker_net::socket::Parts;
 use broker_queue::{self as queue, ChannelId, Confirm, Consumer, Delivery};
 
 use super::{Connection, OUTPUT_BYTES_MAX};
@@ -43,8 +44,9 @@ impl Connection {
                     deliveries,
                 } => {
                     // Growing step by step, the output would be copied as often.
-                    let framed =
-                        |delivery: &Delivery| delivery.message.encoded().len() + FRAMES_BYTES;
+                    let framed = |delivery: &Delivery| {
+                        delivery.message.encoded().len().min(Parts::BODY_BYTES_MIN) + FRAMES_BYTES
+                    };
                     let bytes: usize = deliveries.iter().map(framed).sum();
                     self.wire.output().reserve(bytes.min(OUTPUT_BYTES_MAX));
                     let delivered = Pending::Delivered(channel, consumer, deliveries.into_iter());
@@ -74,7 +76,7 @@ impl Connection {
 
     /// Moves what queues said into the output, up to its bound.
     pub(super) fn deliver_pending(&mut self) {
-        while self.wire.output().len() < OUTPUT_BYTES_MAX {
+        while self.wire.unsent_bytes() < OUTPUT_BYTES_MAX {
             let Some(pending) = self.pending.pop_front() else {
                 return;
             };
@@ -121,7 +123,7 @@ impl Connection {
         let mut sent = Sent::default();
         let mut outcome = Ok(());
         while outcome.is_ok()
-            && self.wire.output().len() < OUTPUT_BYTES_MAX
+            && self.wire.unsent_bytes() < OUTPUT_BYTES_MAX
             && let Some(delivery) = deliveries.next()
         {
             outcome = consume::deliver(

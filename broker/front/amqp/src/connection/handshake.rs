@@ -13,7 +13,7 @@ use broker_vhost::login::Claim;
 use tokio::net::TcpStream;
 
 use super::clock::Clock;
-use broker_net::socket::{Read, Socket};
+use broker_net::socket::{Parts, Read, Socket};
 use broker_vhost::Front;
 use broker_vhost::topology::Client;
 
@@ -151,7 +151,9 @@ pub(super) async fn shake(
                     ..
                 } => {
                     // The handshake's timeout bounds the wait.
-                    socket.await_client_close(wire.output().split()).await;
+                    socket
+                        .await_client_close(Parts::default(), wire.output().split())
+                        .await;
                     return Ok(None);
                 }
                 Event::Closed { reason, linger_ms } => {

@@ -18,7 +18,7 @@ use tokio_util::sync::CancellationToken;
 use super::Connection;
 use super::operation::{Operation, Over};
 use crate::channel::Channel;
-use broker_net::socket::{DRAIN, Socket};
+use broker_net::socket::{DRAIN, Parts, Socket};
 use broker_vhost::leaving::{GIVE_UP_TIMEOUT, await_deletion, give_up_queues};
 use broker_vhost::topology::Client;
 
@@ -100,7 +100,7 @@ impl Connection {
     /// Gives up everything, then sends the last frames. `closed` is `None` when the connection was lost.
     pub(super) async fn leave(self, closed: Option<Closed>, stop: &CancellationToken) {
         let linger = linger(self.wire.heartbeat_s());
-        let (socket, output, unfinished) = self.release().await;
+        let (socket, (parts, output), unfinished) = self.release().await;
         let last_frames = async {
             match closed {
                 Some(Closed::ByClient { .. }) => {
@@ -109,12 +109,12 @@ impl Connection {
                         sleep(DRAIN).await;
                     };
                     tokio::select! {
-                        () = socket.await_client_close(output) => {}
+                        () = socket.await_client_close(parts, output) => {}
                         () = sleep(linger) => {}
                         () = stopped => {}
                     }
                 }
-                Some(_) => socket.finish(output).await,
+                Some(_) => socket.finish_parts(parts, output).await,
                 None => drop(socket),
             }
         };
@@ -123,7 +123,7 @@ impl Connection {
 
     /// Gives up what the connection holds, so that it is no longer listed and counts against no user's limit.
     /// Returns the socket, the last output, and the work that did not end within [`GIVE_UP_TIMEOUT`].
-    async fn release(mut self) -> (Socket, BytesMut, Option<BoxFuture<'static, ()>>) {
+    async fn release(mut self) -> (Socket, (Parts, BytesMut), Option<BoxFuture<'static, ()>>) {
         let auto_delete = self.drop_channels();
         let Self {
             socket,
@@ -141,7 +141,7 @@ impl Connection {
         let mut giving_up = give_up(client, session, operations, auto_delete).boxed();
         let is_late = timeout(GIVE_UP_TIMEOUT, &mut giving_up).await.is_err();
         wire.close_ok();
-        (socket, wire.output().split(), is_late.then_some(giving_up))
+        (socket, wire.into_output(), is_late.then_some(giving_up))
     }
 }
 

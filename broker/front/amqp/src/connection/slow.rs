@@ -22,7 +22,7 @@ impl Connection {
 
     /// When to look whether the client has become too slow.
     pub(super) fn slow_deadline(&mut self) -> Option<Instant> {
-        let has_output = !self.wire.output().is_empty();
+        let has_output = self.wire.unsent_bytes() > 0;
         let listens = self.pace.has_unfinished() && self.listens();
         self.pace.deadline(&self.client.front, has_output, listens)
     }

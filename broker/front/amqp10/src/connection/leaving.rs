@@ -47,6 +47,7 @@ impl Connection {
             ..
         } = *self;
         let Context {
+            parts,
             out,
             client,
             queues,
@@ -65,11 +66,11 @@ impl Connection {
         let last_frames = async {
             match end {
                 End::ByClient => tokio::select! {
-                    () = socket.await_client_close(out) => {}
+                    () = socket.await_client_close(parts, out) => {}
                     () = sleep(LINGER_MAX) => {}
                     () = stop.cancelled().then(|()| sleep(DRAIN)) => {}
                 },
-                End::Error(_) => socket.finish(out).await,
+                End::Error(_) => socket.finish_parts(parts, out).await,
                 End::Lost(_) => drop(socket),
             }
         };

@@ -2,7 +2,7 @@
 
 use amqp_wire::{Properties as Stored, Table, Value as Field};
 use amqp10_wire::message::{
-    self, ANNOTATIONS, APPLICATION_PROPERTIES, DATA, Header, Properties, Sections,
+    self, ANNOTATIONS, APPLICATION_PROPERTIES, Header, Properties, Sections,
 };
 use amqp10_wire::{Value, Writer, address};
 use broker_queue::message::Original;
@@ -33,6 +33,24 @@ struct Foreign {
 /// Appends all sections of the message.
 #[inline]
 pub(crate) fn write(message: &Packed, occasion: Occasion, mqtt_exchange: &str, out: &mut BytesMut) {
+    write_with(
+        message,
+        occasion,
+        mqtt_exchange,
+        out,
+        BytesMut::extend_from_slice,
+    );
+}
+
+/// As [`write()`], but `put` appends each part of the stored body.
+#[inline]
+pub(crate) fn write_with(
+    message: &Packed,
+    occasion: Occasion,
+    mqtt_exchange: &str,
+    out: &mut BytesMut,
+    mut put: impl FnMut(&mut BytesMut, &[u8]),
+) {
     let (head, payload) = message.open();
     let of_mqtt = message.original(Original::MQTT).and_then(OfMqtt::parse);
     let header = Header {
@@ -58,7 +76,7 @@ pub(crate) fn write(message: &Packed, occasion: Occasion, mqtt_exchange: &str, o
                 }
             }
         });
-        return sections.write_bare(payload, out);
+        return sections.write_bare_with(payload, out, put);
     }
     if let Some(of_mqtt) = of_mqtt {
         Writer::new(out).descriptor(ANNOTATIONS).map(|to| {
@@ -66,10 +84,8 @@ pub(crate) fn write(message: &Packed, occasion: Occasion, mqtt_exchange: &str, o
             of_mqtt.write_annotations(to, &names);
         });
         of_mqtt.write_properties(mqtt_exchange, out);
-        Writer::new(out)
-            .descriptor(DATA)
-            .value(Value::Binary(payload));
-        return;
+        message::write_data_head(out, payload.len());
+        return put(out, payload);
     }
     let foreign = Foreign::new(Bytes::copy_from_slice(head.properties));
     Writer::new(out).descriptor(ANNOTATIONS).map(|to| {
@@ -77,13 +93,10 @@ pub(crate) fn write(message: &Packed, occasion: Occasion, mqtt_exchange: &str, o
         foreign.write_annotations(to, &names);
     });
     foreign.write_properties(out);
-    if foreign.stored.kind.as_deref() == Some(ENCODED_BODY) && message::is_encoded_body(payload) {
-        out.extend_from_slice(payload);
-    } else {
-        Writer::new(out)
-            .descriptor(DATA)
-            .value(Value::Binary(payload));
+    if foreign.stored.kind.as_deref() != Some(ENCODED_BODY) || !message::is_encoded_body(payload) {
+        message::write_data_head(out, payload.len());
     }
+    put(out, payload);
 }
 
 /// Shows `look` the properties and the application properties with which the message would be delivered.

@@ -3,10 +3,11 @@
 use std::vec;
 
 use amqp10_wire::performative::reply::{self, TRANSFER_BYTES};
-use amqp10_wire::{Condition, frame};
+use amqp10_wire::{Condition, Error, frame};
+use broker_net::socket::Parts;
 use broker_queue::{Delivery, Event, Message, Packed};
 use broker_vhost::metrics::Sent;
-use bytes::{Buf as _, BytesMut};
+use bytes::{Buf as _, BufMut as _, BytesMut};
 use machine::metadata::image::QueueKind;
 
 use super::Session;
@@ -30,6 +31,17 @@ impl LinkSettings {
             is_presettled: link.is_presettled,
             message_bytes_max: link.message_bytes_max,
         }
+    }
+
+    #[inline]
+    fn check_size(self, bytes: usize) -> Result<(), Error> {
+        let max = self.message_bytes_max;
+        if max > 0 && bytes as u64 > max {
+            return Err(Condition::MessageSizeExceeded.because(format!(
+                "message size ({bytes} bytes) > maximum message size ({max} bytes) of the link"
+            )));
+        }
+        Ok(())
     }
 }
 
@@ -96,7 +108,7 @@ impl Session {
             // Growing step by step, the output would be copied as often.
             cx.out.reserve(
                 self.outbox
-                    .delivery_bytes()
+                    .copied_bytes()
                     .min(OUTPUT_BYTES_MAX.saturating_sub(cx.out.len())),
             );
             let Some((handle, item)) = self.outbox.pop(cx) else {
@@ -152,7 +164,11 @@ impl Session {
                     &mut cx.out,
                 )
             };
-            let Some(number) = self.begin_message(cx, settings, write) else {
+            let number = match delivery.message.encoded().len() < Parts::BODY_BYTES_MIN {
+                true => self.begin_message(cx, settings, write),
+                false => self.begin_shared(cx, settings, &delivery, occasion),
+            };
+            let Some(number) = number else {
                 break;
             };
             sent.count(settings.is_presettled, delivery.redelivered);
@@ -181,18 +197,15 @@ impl Session {
         let LinkSettings {
             handle,
             is_presettled: is_settled,
-            message_bytes_max,
+            ..
         } = settings;
         let (start, number, id) = (cx.out.len(), self.deliveries, self.deliveries as u32);
         reply::transfer(&mut cx.out, self.channel, handle, id, is_settled, false);
         write(cx);
         let bytes = cx.out.len() - start - TRANSFER_BYTES;
-        if message_bytes_max > 0 && bytes as u64 > message_bytes_max {
+        if let Err(error) = settings.check_size(bytes) {
             cx.out.truncate(start);
-            let text = format!(
-                "message size ({bytes} bytes) > maximum message size ({message_bytes_max} bytes) of the link"
-            );
-            self.fail_link(cx, handle, Condition::MessageSizeExceeded.because(text));
+            self.fail_link(cx, handle, error);
             return None;
         }
         self.deliveries += 1;
@@ -214,10 +227,48 @@ impl Session {
                     handle,
                     id,
                     is_settled,
-                    payload,
+                    payload: payload.into(),
+                    is_shared: false,
                 },
             );
         }
+        Some(number)
+    }
+
+    /// As [`Self::begin_message`], without a copy of the delivery's body.
+    fn begin_shared(
+        &mut self,
+        cx: &mut Context,
+        settings: LinkSettings,
+        delivery: &Delivery,
+        occasion: Occasion,
+    ) -> Option<u64> {
+        let (body, mut payload, mut sections) =
+            (delivery.shared_body(), Parts::default(), BytesMut::new());
+        let share =
+            |sections: &mut BytesMut, part: &[u8]| payload.share(sections, body.slice_ref(part));
+        convert::write_with(
+            &delivery.message,
+            occasion,
+            &cx.config.mqtt_exchange,
+            &mut sections,
+            share,
+        );
+        payload.push(sections.freeze());
+        if let Err(error) = settings.check_size(payload.len()) {
+            self.fail_link(cx, settings.handle, error);
+            return None;
+        }
+        let number = self.deliveries;
+        self.deliveries += 1;
+        let rest = Rest {
+            handle: settings.handle,
+            id: number as u32,
+            is_settled: settings.is_presettled,
+            payload,
+            is_shared: true,
+        };
+        self.continue_message(cx, rest);
         Some(number)
     }
 
@@ -236,10 +287,13 @@ impl Session {
             rest.is_settled,
             more,
         );
-        cx.out.extend_from_slice(&rest.payload[..bytes]);
-        frame::seal(&mut cx.out, start);
+        frame::seal_before(&mut cx.out, start, bytes);
+        if rest.is_shared {
+            cx.parts.share_from(&mut cx.out, &mut rest.payload, bytes);
+        } else {
+            cx.out.put((&mut rest.payload).take(bytes));
+        }
         self.windows.send();
-        rest.payload.advance(bytes);
         self.outbox.rest = more.then_some(rest);
     }
 }

@@ -5,6 +5,7 @@ use std::vec;
 
 use amqp10_wire::performative::reply::LinkState;
 use amqp10_wire::{Condition, Error};
+use broker_net::socket::Parts;
 use broker_queue::{Delivery, Notice};
 use bytes::Bytes;
 
@@ -30,7 +31,9 @@ pub(super) struct Rest {
     pub handle: u32,
     pub id: u32,
     pub is_settled: bool,
-    pub payload: Bytes,
+    pub payload: Parts,
+    /// The payload has a large body, which is not copied into the output.
+    pub is_shared: bool,
 }
 
 pub(super) enum Item {
@@ -80,8 +83,13 @@ impl Outbox {
         self.delivery_bytes > PAUSE_BYTES
     }
 
-    pub(super) fn delivery_bytes(&self) -> usize {
-        self.delivery_bytes
+    /// About the bytes that its deliveries will take in the output. Large bodies take none.
+    pub(super) fn copied_bytes(&self) -> usize {
+        let is_large = |of: &Delivery| of.message.encoded().len() >= Parts::BODY_BYTES_MIN;
+        match self.items.front() {
+            Some((_, Item::Deliveries(next))) if next.as_slice().first().is_some_and(is_large) => 0,
+            _ => self.delivery_bytes,
+        }
     }
 
     /// Whether its next frame can go out, given whether the client's window is open.

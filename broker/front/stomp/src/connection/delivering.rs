@@ -5,6 +5,7 @@ use std::io::Write as _;
 use std::vec;
 
 use amqp_wire::{Properties, ReplyCode};
+use broker_net::socket::Parts;
 use broker_queue::{Confirm, Consumer, Delivery, Event, Outcome};
 use broker_vhost::consumer;
 use broker_vhost::delivery::changed_properties;
@@ -90,7 +91,9 @@ impl Connection {
         };
         let (tag, ack) = (&subscription.tag, subscription.options.ack);
         let has_ack_header = ack != Ack::Auto && self.framed.version == Version::V12;
-        let frame_bytes = |delivery: &Delivery| delivery.message.encoded().len() + HEADERS_BYTES;
+        let frame_bytes = |delivery: &Delivery| {
+            delivery.message.encoded().len().min(Parts::BODY_BYTES_MIN) + HEADERS_BYTES
+        };
         self.framed
             .reserve(deliveries.as_slice().iter().map(frame_bytes).sum());
         let (mut sent, mut scratch) = (Sent::default(), Vec::new());
@@ -103,7 +106,7 @@ impl Connection {
                 .unwrap_or_else(|| Bytes::copy_from_slice(head.properties));
             // They were checked when the message was published.
             let properties = Properties::parse(encoded).unwrap_or_default();
-            self.framed.send("MESSAGE", body, |frame| {
+            self.framed.send_message(&delivery, body, |frame| {
                 if let Some(id) = tag.id() {
                     frame.header("subscription", id);
                 }
