@@ -28,7 +28,10 @@ use tokio::sync::mpsc;
 
 pub(crate) use self::fate::is_at_least_once;
 pub(super) use self::letter::copies;
+pub(crate) use self::publishing::is_never_full;
 pub(crate) use self::tally::Tally;
+pub(crate) use self::unconfirmed::separate;
+pub use self::unconfirmed::{Copies, Publish};
 use super::inflight::Permit;
 use super::links::Links;
 use super::message::{Message, Reason};

@@ -85,6 +85,7 @@ pub use metrics::{ExchangeCounts, Figures, Metrics, PublishCounts, PublishTally,
 pub use admission::Admission;
 pub use beginning::NotBegun;
 pub use broker_queue_store::message;
+pub use dead_letter::{Copies, Publish};
 pub use machine::queue::Ask;
 pub use message::{ANNOTATIONS_BYTES_MAX, Death, Deaths, Message, Reason};
 pub use owner::Owner;

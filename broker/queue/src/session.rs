@@ -26,10 +26,11 @@ use std::time::Duration;
 use broker_runtime::clock::now;
 use bytes::Bytes;
 use machine::metadata::image::Queue;
-use machine::routing::Later;
+use machine::routing::{Later, Routed};
 use parking_lot::Mutex;
 
 use super::Error;
+use super::dead_letter::{self, Copies, Publish};
 use super::inflight::Inflight;
 use super::links::{Batch, Links};
 use super::mailbox::Mailbox;
@@ -338,6 +339,12 @@ impl Session {
         let publish = self.number(channel, seq, routed.len());
         self.packer(publish, routed, head.size() + body.len())
             .push_plain(head, body);
+    }
+
+    /// Divides a publish so that each confirm speaks for all of its queues. Those that have `confirmed` an earlier try are left out.
+    pub fn separate(&self, targets: &Routed, confirmed: &Copies) -> Vec<Publish> {
+        let never_full = |queue: &Queue| dead_letter::is_never_full(&self.links, queue);
+        dead_letter::separate(targets, confirmed, confirmed.is_empty(), never_full)
     }
 
     /// Of a publish that waits for so many queues.

@@ -107,14 +107,30 @@ class Quick(Scenes):
         here.shovel("s", src_queue="from", dest_exchange="amq.fanout", dest_drop_unroutable=True)
         here.await_shovel("s", state="running", forwarded=0, dropped=50, pending=0)
 
-    def test_one_full_queue_of_an_exchange_loses_nothing_and_slows_the_repeats(self):
+    def test_a_local_exchange_repeats_a_message_only_to_the_queue_that_refused_it(self):
+        here, late = Side(self.target()), [b"twin", b"twin", *numbered(20, 100)]
+        here.declare("small", SMALL, exchange="amq.fanout")
+        others = {"large": {}, "beside": {}, "replicated": QUORUM}
+        for name, arguments in others.items():
+            here.declare(name, arguments, exchange="amq.fanout")
+        here.publish("small", numbered(10))
+        here.declare("from")
+        here.publish("from", late)
+        here.shovel("s", src_queue="from", dest_exchange="amq.fanout")
+        here.await_shovel("s", "basic.nack", blocked_status="blocked", forwarded=0)
+        self.assertEqual(here.bodies("small", 32), numbered(10) + late)
+        here.await_shovel("s", blocked_status="running", forwarded=22, pending=0)
+        self.assertEqual([here.counts(name)[0] for name in ("small", *others)], [0, 22, 22, 22])
+        self.assertEqual([here.bodies(name, 22) for name in others], [late] * 3)
+
+    def test_one_full_queue_of_a_remote_exchange_loses_nothing_and_slows_the_repeats(self):
         here = Side(self.target())
         here.declare("small", SMALL, exchange="amq.fanout")
         here.declare("large", exchange="amq.fanout")
         here.publish("small", numbered(10))
         here.declare("from")
         here.publish("from", [b"late"])
-        here.shovel("s", src_queue="from", dest_exchange="amq.fanout")
+        here.shovel("s", src_queue="from", dest_uri=here.uri(), dest_exchange="amq.fanout")
         here.await_shovel("s", "grow to 10 minutes", blocked_status="blocked", forwarded=0)
         self.assertEqual(here.bodies("small", 11), [*numbered(10), b"late"])
         here.await_shovel("s", blocked_status="running", forwarded=1, pending=0)

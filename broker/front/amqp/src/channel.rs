@@ -12,6 +12,7 @@ use tokio::sync::oneshot;
 
 use super::confirms::Confirms;
 use super::connection::Queued;
+use super::repeats::Repeats;
 use super::transaction::Transaction;
 use super::unacked::Unacked;
 use broker_vhost::direct_reply::Registration;
@@ -26,6 +27,8 @@ pub(super) struct Channel {
     /// `basic.qos` with `global`: deliveries that the whole channel may hold; 0 = no limit.
     pub(super) window: u16,
     pub(super) mode: Mode,
+    /// Of a channel in confirm mode on which this broker's own shovel publishes.
+    pub(super) repeats: Option<Box<Repeats>>,
     pub(super) consumers: BTreeMap<Consumer, Tag>,
     /// A consumer whose host has not answered yet, and whether its client wants consume-ok.
     pub(super) attaching: Option<(Consumer, Tag, Answer)>,
@@ -97,6 +100,7 @@ impl Channel {
             prefetch: 0,
             window: 0,
             mode: Mode::Plain,
+            repeats: None,
             consumers: BTreeMap::new(),
             attaching: None,
             cancels_after_delete: None,

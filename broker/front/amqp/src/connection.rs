@@ -164,6 +164,7 @@ async fn open(
         operations: FuturesUnordered::new(),
         declares: 0,
         waiting_bytes: broker_vhost::memory_charge::MemoryCharge::of(&front.waiting_bytes),
+        is_in_process: !is_tcp,
         blocked: false,
         leaving: None,
         input_cut: false,
@@ -207,6 +208,8 @@ struct Connection {
     declares: usize,
     /// What waits behind operations, over all channels.
     waiting_bytes: broker_vhost::memory_charge::MemoryCharge,
+    /// The client is a shovel of this broker.
+    is_in_process: bool,
     /// The client knows that it is blocked, or would if it wanted to.
     blocked: bool,
     /// The client has closed the connection.

@@ -16,6 +16,7 @@ mod confirms;
 mod connection;
 mod consume;
 mod in_process;
+mod repeats;
 mod reply_code;
 mod transaction;
 mod unacked;

@@ -234,7 +234,7 @@ impl Task {
 }
 
 /// Whether it makes room for whatever comes.
-fn is_never_full(links: &Links, queue: &Queue) -> bool {
+pub(crate) fn is_never_full(links: &Links, queue: &Queue) -> bool {
     let image = links.image();
     if image.restore.is_filling(queue.id) {
         return false;

@@ -13,18 +13,29 @@ use machine::routing::Routed;
 use super::Dead;
 use crate::protocol::QueueId;
 
+/// Queues that have a message, each with whether its copy is a delayed one: a queue may get both.
+pub type Copies = BTreeSet<(QueueId, bool)>;
+
 /// A letter over all its tries.
 pub(super) struct Pending {
     pub(super) dead: Box<Dead>,
-    /// With whether the copy was a delayed one: a queue may get both.
-    confirmed: BTreeSet<(QueueId, bool)>,
+    confirmed: Copies,
     was_refused: bool,
 }
 
-/// One publish of a letter.
-pub(super) struct Publish {
-    pub(super) queues: Vec<Arc<Queue>>,
-    pub(super) delay_ms: Option<u64>,
+/// One publish of a message, to queues that fare alike.
+#[derive(Debug)]
+pub struct Publish {
+    pub queues: Vec<Arc<Queue>>,
+    pub delay_ms: Option<u64>,
+}
+
+impl Publish {
+    pub fn copies(&self) -> impl Iterator<Item = (QueueId, bool)> {
+        self.queues
+            .iter()
+            .map(|queue| (queue.id, self.delay_ms.is_some()))
+    }
 }
 
 /// How a try has ended.
@@ -68,35 +79,44 @@ impl Pending {
         targets: &Routed,
         never_full: impl Fn(&Queue) -> bool,
     ) -> Vec<Publish> {
-        let later = targets
-            .later
-            .iter()
-            .map(|later| (&later.queues, Some(later.delay_ms)));
-        let mut publishes = Vec::new();
-        for (queues, delay_ms) in later.chain([(&targets.queues, None)]) {
-            let may_share = queues.len() > 1 && !self.was_refused;
-            let lacks =
-                |queue: &&Arc<Queue>| !self.confirmed.contains(&(queue.id, delay_ms.is_some()));
-            let mut by_home: BTreeMap<_, Vec<_>> = BTreeMap::new();
-            for queue in queues.iter().filter(lacks).cloned() {
-                match queue.kind {
-                    QueueKind::Classic { home } if may_share && never_full(&queue) => {
-                        by_home.entry(home).or_default().push(queue);
-                    }
-                    _ => publishes.push(Publish {
-                        queues: vec![queue],
-                        delay_ms,
-                    }),
-                }
-            }
-            publishes.extend(
-                by_home
-                    .into_values()
-                    .map(|queues| Publish { queues, delay_ms }),
-            );
-        }
-        publishes
+        separate(targets, &self.confirmed, !self.was_refused, never_full)
     }
+}
+
+/// See [`Pending::publishes`].
+pub(crate) fn separate(
+    targets: &Routed,
+    confirmed: &Copies,
+    is_first_try: bool,
+    never_full: impl Fn(&Queue) -> bool,
+) -> Vec<Publish> {
+    let later = targets
+        .later
+        .iter()
+        .map(|later| (&later.queues, Some(later.delay_ms)));
+    let mut publishes = Vec::new();
+    for (queues, delay_ms) in later.chain([(&targets.queues, None)]) {
+        let may_share = queues.len() > 1 && is_first_try;
+        let lacks = |queue: &&Arc<Queue>| !confirmed.contains(&(queue.id, delay_ms.is_some()));
+        let mut by_home: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        for queue in queues.iter().filter(lacks).cloned() {
+            match queue.kind {
+                QueueKind::Classic { home } if may_share && never_full(&queue) => {
+                    by_home.entry(home).or_default().push(queue);
+                }
+                _ => publishes.push(Publish {
+                    queues: vec![queue],
+                    delay_ms,
+                }),
+            }
+        }
+        publishes.extend(
+            by_home
+                .into_values()
+                .map(|queues| Publish { queues, delay_ms }),
+        );
+    }
+    publishes
 }
 
 // === impl Unconfirmed ===
@@ -132,11 +152,7 @@ impl Unconfirmed {
             return Some(Tried::Confirmed(open.pending.dead));
         }
         if ack {
-            let copies = publish
-                .queues
-                .iter()
-                .map(|queue| (queue.id, publish.delay_ms.is_some()));
-            open.pending.confirmed.extend(copies);
+            open.pending.confirmed.extend(publish.copies());
         }
         if open.unanswered == 0 {
             open.pending.was_refused = true;

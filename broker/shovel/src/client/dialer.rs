@@ -69,6 +69,14 @@ impl Dialer {
         }))
     }
 
+    /// Whether every connection is one to this broker's own front.
+    pub fn is_local(&self) -> bool {
+        self.0
+            .targets
+            .iter()
+            .all(|target| target.uri.host.is_none())
+    }
+
     /// The open connection, or a new one to the first target that answers.
     pub fn connection(&self) -> BoxFuture<'_, Result<Connection, Error>> {
         Box::pin(async move {

@@ -98,6 +98,13 @@ impl<'a> Burst<'a> {
     fn publish(&mut self, channel: &mut Channel, publish: &Publish<'a>) -> Option<()> {
         let plain = Plain::parse(publish.properties)?;
         let routed = self.route(publish.exchange, publish.routing_key)?;
+        if channel
+            .repeats
+            .as_ref()
+            .is_some_and(|of| of.concerns(routed))
+        {
+            return None;
+        }
         // They may make room for it.
         self.settle();
         let seq = match &mut channel.mode {

@@ -213,7 +213,10 @@ impl Connection {
     fn confirm(&mut self, number: u16, select: &confirm::Select) -> Result<(), Error> {
         let channel = channel!(self, number);
         match &channel.mode {
-            Mode::Plain => channel.mode = Mode::Confirm(Confirms::default()),
+            Mode::Plain => {
+                channel.mode = Mode::Confirm(Confirms::default());
+                channel.repeats = self.is_in_process.then(Box::default);
+            }
             Mode::Confirm(_) => {}
             Mode::Transaction(_) => return Err(transaction::Error::TransactionMode.into()),
         }
@@ -335,6 +338,12 @@ impl Connection {
             replies.publish(&self.client.vhost, token, &routed.message);
         }
         let (session, id) = (&mut self.session, channel.id);
+        if let (Some(repeats), Some(seq)) = (&mut channel.repeats, seq)
+            && repeats.concerns(&routed.to)
+        {
+            repeats.publish(session, (id, seq), &routed.to, routed.message);
+            return Ok(());
+        }
         let (queues, later) = (&routed.to.queues, routed.to.later.as_ref());
         session.publish_also_later(id, seq, queues, later, routed.message);
         Ok(())

@@ -81,7 +81,7 @@ impl Connection {
                 return;
             };
             match pending {
-                Pending::Confirmed(channel, confirms) => self.confirmed(channel, &confirms),
+                Pending::Confirmed(channel, confirms) => self.confirmed(channel, confirms),
                 Pending::Delivered(channel, consumer, deliveries) => {
                     self.deliver(channel, consumer, deliveries);
                 }
@@ -145,17 +145,24 @@ impl Connection {
         }
     }
 
-    fn confirmed(&mut self, id: ChannelId, confirms: &[Confirm]) {
+    fn confirmed(&mut self, id: ChannelId, mut confirms: Vec<Confirm>) {
         let Some(&number) = self.numbers.get(&id) else {
             return;
         };
         let Some(channel) = self.channels.get_mut(&number) else {
             return;
         };
+        if let Some(repeats) = &mut channel.repeats {
+            let now = tokio::time::Instant::now();
+            let answers = confirms
+                .into_iter()
+                .filter_map(|of| repeats.answer(of, now));
+            confirms = answers.collect();
+        }
         match &mut channel.mode {
             Mode::Plain => {}
             Mode::Confirm(open) => {
-                for told in open.settle(confirms) {
+                for told in open.settle(&confirms) {
                     match told {
                         Told::Ack(ack) => self.wire.send(number, &ack),
                         Told::Nack(nack) => self.wire.send(number, &nack),

@@ -97,7 +97,9 @@ impl Pump {
             } else {
                 UNROUTABLE
             };
-            if verdict.may_be_kept && matches!(self.plan.destination, Destination::Amqp { .. }) {
+            // This broker's front passes a repeated message only to the queues that lack it.
+            let is_remote = matches!(&self.plan.destination, Destination::Amqp { dialer, .. } if !dialer.is_local());
+            if verdict.may_be_kept && is_remote {
                 self.refuse(format!("{why}; {MAY_BE_KEPT}"));
                 self.refusal_retry
                     .fail_up_to(REPEAT_WAIT_MAX, Instant::now());
