@@ -130,6 +130,8 @@ pub enum Effect {
         reason: Reason,
         /// Bytes that limits count.
         size: u32,
+        /// Deliveries that failed before, where the queue counts (quorum).
+        delivery_count: u32,
     },
     /// Dropped by a purge.
     Purged { positions: Vec<u64> },
@@ -764,6 +766,7 @@ impl Machine {
             position: message.position,
             reason,
             size: message.size,
+            delivery_count: message.delivery_count,
         });
     }
 

@@ -65,6 +65,19 @@ pub type Annotations = BTreeMap<String, Bytes>;
 /// The limit of the annotations of one message.
 pub const ANNOTATIONS_BYTES_MAX: usize = 16 << 10;
 
+/// The annotation that counts the deliveries that failed in a dead letter's former queues. A consumer can set only names that begin with `x-`.
+pub const FAILURES: &str = "failures";
+/// The format code of AMQP 1.0's `uint`.
+const UINT: u8 = 0x70;
+
+/// The value of [`FAILURES`].
+pub fn failures(annotations: &Annotations) -> u32 {
+    match annotations.get(FAILURES).map(|value| &value[..]) {
+        Some(&[UINT, a, b, c, d]) => u32::from_be_bytes([a, b, c, d]),
+        _ => 0,
+    }
+}
+
 /// Bytes of their names and values.
 pub fn annotations_len(annotations: &Annotations) -> usize {
     let sizes = annotations
@@ -157,6 +170,26 @@ impl Message {
     /// Leaves its properties as the only metadata.
     pub fn drop_protocol_metadata(&mut self) {
         (self.original, self.annotations) = (None, None);
+    }
+
+    /// See [`FAILURES`].
+    pub fn add_failures(&mut self, count: u32) {
+        if count > 0 {
+            let all = Arc::make_mut(self.annotations.get_or_insert_default());
+            let [a, b, c, d] = failures(all).saturating_add(count).to_be_bytes();
+            all.insert(
+                FAILURES.to_owned(),
+                Bytes::copy_from_slice(&[UINT, a, b, c, d]),
+            );
+        }
+    }
+
+    pub fn without_failures(mut self) -> Self {
+        if let Some(all) = &mut self.annotations {
+            Arc::make_mut(all).remove(FAILURES);
+        }
+        self.annotations.take_if(|all| all.is_empty());
+        self
     }
 
     /// Bytes of the metadata of its original.

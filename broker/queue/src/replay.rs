@@ -470,7 +470,7 @@ fn as_it_was(letter: &Message, origin: &Shown) -> Message {
         routing_key: origin.routing_key.clone(),
         expiration: None,
         deaths: None,
-        ..letter.clone()
+        ..letter.clone().without_failures()
     }
 }
 

@@ -4,7 +4,6 @@ import time
 
 import pytest
 from lib.targets import fresh
-from lib.wait import eventually
 from lib.wire.amqp10 import ANNOTATIONS, DATA, DETACH, DISPOSITION, END, HEADER, TRANSFER, section
 from lib.wire.amqp10_links import ACCEPTED, MODIFIED, REJECTED, RELEASED, by_symbol, composite, message, typed
 
@@ -97,6 +96,19 @@ def test_a_dead_letter_has_its_history_and_its_bare_message(session, declare, qu
     assert letter.encoded.endswith(bare)
 
 
+@pytest.mark.parametrize("letters_type", ["classic", "quorum"])
+@pytest.mark.parametrize(("queue_type", "failures", "count"), [("quorum", 0, 1), ("quorum", 2, 3), ("classic", 2, None)])
+def test_a_dead_letter_of_a_quorum_queue_keeps_its_delivery_count(session, declare, letters_type, queue_type, failures, count):
+    letters = declare(letters_type)
+    queue = declare(queue_type, dead_letter_exchange="", dead_letter_routing_key=name_of(letters))
+    session.sender(queue).fill([message()])
+    receiver = session.receiver(queue)
+    for outcome in [[MODIFIED, True, False]] * failures + [[REJECTED]]:
+        session.settle(receiver.take(1)[0], *outcome)
+    (letter,) = session.receiver(letters).take(1)
+    assert (letter["delivery-count"], letter["annotation:failures"]) == (count, None)
+
+
 def test_a_quorum_queue_keeps_the_annotations_of_modified(session, declare):
     queue = declare("quorum")
     session.sender(queue).fill([section(ANNOTATIONS, {"x-opt-why": typed("none"), "x-opt-kept": typed(True)}) + section(DATA, typed(b""))])
@@ -159,13 +171,31 @@ def test_a_link_ends_with_its_exchange(session):
 
 
 @pytest.mark.own
-def test_a_consumer_that_keeps_a_delivery_too_long_loses_its_link(session, declare):
+def test_a_consumer_timeout_releases_the_deliveries_and_the_link_goes_on_when_they_are_settled(session, declare):
     queue = declare("quorum")
-    session.sender(queue).fill([message()])
+    session.sender(queue).fill([message(b"one"), message(b"two")])
+    slow = session.receiver(queue, properties={"rabbitmq:consumer-timeout": 200})
+    for _ in range(2):
+        first, last = slow.take(2)
+        assert {first.body, last.body} == {b"one", b"two"}
+        told = session.connection.expect(DISPOSITION, handle=slow.handle, where=lambda frame: not frame.fields[0]).fields
+        assert told[1:5] == [first.id, last.id, False, (RELEASED, [])]
+        session.settle(first)
+        assert slow.drain(5) == []
+        session.settle(last)
+    again = slow.drain(5)
+    assert [(delivery["first-acquirer"], delivery["delivery-count"]) for delivery in again] == [(None, None)] * 2
+    assert slow.count == 2 + 5 + 2 + 5 + 5
+
+
+@pytest.mark.own
+def test_another_consumer_gets_the_deliveries_that_a_timeout_has_released(session, declare):
+    queue = declare("quorum")
+    session.sender(queue).fill([message(b"late")])
     slow = session.receiver(queue, properties={"rabbitmq:consumer-timeout": 200})
     slow.take(1)
-    assert slow.ending().what == (DETACH, "amqp:precondition-failed")
-    eventually(session.receiver(queue).drain)
+    assert session.receiver(queue).take(1)[0].body == b"late"
+    slow.detach()
 
 
 @pytest.mark.own

@@ -225,6 +225,14 @@ pub fn settlement(out: &mut BytesMut, channel: u16, (first, last): (u32, u32), s
     });
 }
 
+/// Tells a receiver that its deliveries from `first` to `last` are back in their queue. It has yet to settle them.
+pub fn release(out: &mut BytesMut, channel: u16, (first, last): (u32, u32)) {
+    frame::write(out, Kind::Amqp, channel, 0x15, |to| {
+        to.bool(false).uint(first).uint(last).bool(false);
+        to.composite(0x26, |_| {});
+    });
+}
+
 pub fn detach(out: &mut BytesMut, channel: u16, handle: u32, closed: bool, error: Option<&Error>) {
     frame::write(out, Kind::Amqp, channel, 0x16, |to| {
         to.uint(handle).bool(closed);

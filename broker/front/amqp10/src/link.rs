@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use amqp10_wire::flow::{Allowance, Credit};
 use amqp10_wire::performative::SettleMode;
-use broker_queue::{Ask, ChannelId, Consumer};
+use broker_queue::{Ask, ChannelId, ConsumeRequest, Consumer, Session};
 use broker_vhost::direct_reply::Registration;
 use bytes::BytesMut;
 use machine::metadata::image::Queue;
@@ -97,6 +97,14 @@ pub(crate) enum Source {
 pub(crate) struct Subscription {
     pub queue: Arc<Queue>,
     pub consumer: Consumer,
+    /// Attaches the next consumer after a timeout.
+    pub request: ConsumeRequest,
+    /// The link's count when it got this consumer, which counts from 0.
+    pub counted_before: u64,
+    /// Set while the link has no consumer after a timeout: the released deliveries that the client has yet to settle.
+    pub released: Option<usize>,
+    /// The client was last told that it is the active consumer.
+    pub is_active: bool,
     /// The client's request that the queue has not answered.
     pub ask: Ask,
     /// The broker's `attach`, until the queue is known to have the consumer.
@@ -152,6 +160,20 @@ impl Incoming {
     }
 }
 
+impl Subscription {
+    /// False for a consumer that has timed out.
+    pub(crate) fn is_served_by(&self, consumer: Consumer) -> bool {
+        self.consumer == consumer && self.released.is_none()
+    }
+
+    /// Gives the consumer the link's credit.
+    #[inline]
+    pub(crate) fn grant(&self, queues: &mut Session, allowance: Allowance) {
+        let limit = allowance.limit.saturating_sub(self.counted_before);
+        queues.grant(self.consumer, limit, self.ask);
+    }
+}
+
 impl Target {
     fn credit(&self) -> u32 {
         match self {
@@ -182,6 +204,17 @@ impl Link {
         match &mut self.role {
             Role::Outgoing(link) => Some(link),
             Role::Incoming(_) => None,
+        }
+    }
+
+    pub(crate) fn subscription_mut(&mut self) -> Option<(&mut Allowance, &mut Subscription)> {
+        match self.outgoing()? {
+            Outgoing {
+                source: Source::Queue(subscription),
+                allowance,
+                ..
+            } => Some((allowance, subscription)),
+            _ => None,
         }
     }
 

@@ -12,6 +12,7 @@ mod operation;
 mod outbox;
 mod publish;
 mod settle;
+mod timeout;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -51,6 +52,10 @@ pub(crate) struct Session {
     /// Deliveries so far. The low 32 bits of a delivery's number are its id.
     deliveries: u64,
     unsettled: BTreeMap<u64, Receipt>,
+    /// Deliveries that a consumer timeout has released and the client has not settled, each with the handle of its link.
+    released: BTreeMap<u64, u32>,
+    /// Links that have none of those any more, and wait for a new consumer.
+    resumable: Vec<u32>,
     is_busy: bool,
     waiting: Waiting,
 }
@@ -78,6 +83,8 @@ impl Session {
             outbox: Outbox::default(),
             deliveries: 0,
             unsettled: BTreeMap::new(),
+            released: BTreeMap::new(),
+            resumable: Vec::new(),
             is_busy: false,
             waiting: Waiting::default(),
         };

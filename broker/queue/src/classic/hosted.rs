@@ -331,6 +331,7 @@ impl Hosted {
                         position,
                         reason: Reason::MaxLen,
                         size: arrival.size,
+                        delivery_count: 0,
                     });
                 }
                 outbox.refuse_by(session, publish..publish + 1, full);

@@ -233,7 +233,7 @@ impl Shard {
         self.state.queues.get_mut(&id)?.machine = machine;
         self.go_by(id, Some(arguments), now_ms);
         for (position, reason) in letters {
-            self.die(id, *position, *reason, 0, now_ms);
+            self.die(id, *position, *reason, 0, 0, now_ms);
         }
         Some(())
     }

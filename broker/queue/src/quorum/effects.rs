@@ -71,7 +71,8 @@ impl Shard {
                     position,
                     reason,
                     size,
-                } => self.die(id, position, reason, size, now_ms),
+                    delivery_count,
+                } => self.die(id, position, reason, size, delivery_count, now_ms),
                 Effect::Cancelled { consumer } => self.push_cancelled(consumer, true),
                 Effect::TimedOut { consumer, after_ms } => {
                     if self.leading {

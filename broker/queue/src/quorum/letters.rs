@@ -17,6 +17,9 @@ const RESENT_MAX: usize = 1_024;
 /// From this level on letters have a size, and count against the length limits of their queue.
 pub(super) const LIMITED_LEVEL: i16 = 10;
 
+/// From this level on a dead letter carries the number of its failed deliveries.
+const FAILURES_LEVEL: i16 = 11;
+
 /// By position. Cheap to clone.
 pub(super) type Letters = OrdMap<u64, Letter>;
 
@@ -28,6 +31,8 @@ pub(super) struct Letter {
     pub(super) died_ms: i64,
     /// Bytes that limits count. 0 for a letter from below [`LIMITED_LEVEL`], where snapshots have no size.
     pub(super) size: u32,
+    /// Deliveries of this queue that failed. No decision depends on it, and snapshots do not have it.
+    pub(super) failures: u32,
 }
 
 impl Shard {
@@ -38,6 +43,7 @@ impl Shard {
         position: u64,
         reason: Reason,
         size: u32,
+        delivery_count: u32,
         now_ms: i64,
     ) {
         let Some(hosted) = self.state.queues.get(&id) else {
@@ -56,6 +62,7 @@ impl Shard {
             } else {
                 0
             },
+            failures: delivery_count.saturating_add((reason == Reason::Rejected).into()),
         };
         if passes_on && self.leading {
             self.send(position, letter, None);
@@ -75,10 +82,14 @@ impl Shard {
         let message = self.body(position);
         let hosted = self.state.queues.get(&letter.queue);
         if let (Some(hosted), Some(message)) = (hosted, message) {
+            let mut message = message.unpack();
+            if self.state.level >= FAILURES_LEVEL {
+                message.add_failures(letter.failures);
+            }
             let mut dead = Dead::new(
                 &hosted.queue,
                 hosted.machine.config(),
-                message.unpack(),
+                message,
                 letter.reason,
                 letter.died_ms,
                 position,

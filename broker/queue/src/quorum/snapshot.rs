@@ -488,6 +488,7 @@ fn parse_letters(input: &mut Bytes, state: &mut State) -> Result<(), Malformed> 
             } else {
                 0
             },
+            failures: 0,
         };
         state.letters.insert(position, letter);
     }

@@ -126,6 +126,10 @@ impl Connection {
             return Ok(());
         };
         let state = session.finish(&mut self.cx, finished);
+        if state == State::Running && session.is_busy() {
+            // The frames wait on, in their order, behind the next operation.
+            return Ok(());
+        }
         let mut waiting = session.take_waiting();
         if state == State::Ended {
             self.forget(channel);

@@ -52,6 +52,13 @@ impl History {
         }
     }
 
+    /// The deliveries that failed, in this queue and in those of which it is a dead letter.
+    #[inline]
+    pub(super) fn delivery_count(&self) -> u32 {
+        let before = self.modified.as_deref().map_or(0, message::failures);
+        self.occasion.delivery_count.saturating_add(before)
+    }
+
     /// Writes entries of a map.
     #[inline]
     pub(super) fn write<'a>(&'a self, to: &mut Writer<'_>, head: &Head<'_>) -> Names<'a> {
@@ -83,6 +90,7 @@ impl History {
         }
         for (name, encoded) in self.modified.iter().flat_map(|modified| modified.iter()) {
             if let Ok(value) = value::read_checked(&mut &encoded[..])
+                && name != message::FAILURES
                 && names.add(name)
             {
                 to.symbol(name).value(value);

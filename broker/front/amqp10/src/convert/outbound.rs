@@ -53,6 +53,7 @@ pub(crate) fn write_with(
 ) {
     let (head, payload) = message.open();
     let of_mqtt = message.original(Original::MQTT).and_then(OfMqtt::parse);
+    let history = History::of(message, &head, occasion);
     let header = Header {
         durable: head.is_persistent(),
         priority: head.priority,
@@ -61,10 +62,9 @@ pub(crate) fn write_with(
             .filter(|_| !head.has_died() && of_mqtt.is_none()))
         .map(|ms| ms.try_into().unwrap_or(u32::MAX)),
         first_acquirer: !occasion.redelivered && occasion.delivery_count == 0 && !head.has_died(),
-        delivery_count: occasion.delivery_count,
+        delivery_count: history.delivery_count(),
     };
     header.write(out);
-    let history = History::of(message, &head, occasion);
     if let Some(skeleton) = message.original(Original::AMQP_1_0)
         && let Ok(sections) = Sections::parse_skeleton(skeleton, payload)
     {

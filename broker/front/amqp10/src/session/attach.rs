@@ -254,6 +254,7 @@ impl Session {
             return Err(Fault::link(Condition::NotImplemented, text));
         }
         let filters = Filters::of(source.filter.filter(|_| is_stream).unwrap_or_default());
+        let kept_request = request.clone();
         let attaching = match is_stream {
             true => cx
                 .queues
@@ -287,6 +288,10 @@ impl Session {
         Ok(Subscription {
             queue,
             consumer: attaching.consumer,
+            request: kept_request,
+            counted_before: 0,
+            released: None,
+            is_active: false,
             ask: Ask::Nothing,
             answer: Some(answer),
             arguments,

@@ -22,7 +22,9 @@ impl Session {
             return Ok(());
         };
         link.allowance.follow(flow);
-        if let Source::Queue(subscription) = &mut link.source {
+        if let Source::Queue(subscription) = &mut link.source
+            && subscription.released.is_none()
+        {
             subscription.ask = match (flow.drain, flow.echo || subscription.ask == Ask::Echo) {
                 (true, _) => Ask::Drain,
                 (false, true) => Ask::Echo,
@@ -31,24 +33,14 @@ impl Session {
             if !self.outbox.is_paused {
                 // A queue with a ledger or with group keys may deliver more once it has these.
                 cx.settle_accepted();
-                cx.queues.grant(
-                    subscription.consumer,
-                    link.allowance.limit,
-                    subscription.ask,
-                );
+                subscription.grant(&mut cx.queues, link.allowance);
             }
             return Ok(());
         }
-        if flow.drain {
-            link.allowance.drain();
-        } else if !flow.echo {
+        if !flow.drain && !flow.echo {
             return Ok(());
         }
-        let state = LinkState {
-            available: Some(0),
-            drain: flow.drain,
-            ..state(handle, link.allowance)
-        };
+        let state = answer_without_queue(handle, &mut link.allowance, flow.drain);
         self.outbox.push_own(cx, handle, Item::Flow(state))
     }
 
@@ -60,14 +52,14 @@ impl Session {
         let state = match (notice, &mut link.source) {
             (
                 &Notice::Credit {
+                    consumer,
                     count,
                     available,
                     drained,
-                    ..
                 },
                 Source::Queue(subscription),
-            ) => {
-                link.allowance.count = count;
+            ) if subscription.is_served_by(consumer) => {
+                link.allowance.count = subscription.counted_before + count;
                 if subscription.ask == Ask::Echo || (drained && link.allowance.credit() == 0) {
                     subscription.ask = Ask::Nothing;
                 }
@@ -77,10 +69,19 @@ impl Session {
                     ..state(handle, link.allowance)
                 }
             }
-            (&Notice::Active { is_active, .. }, _) => LinkState {
-                is_active: Some(is_active),
-                ..state(handle, link.allowance)
-            },
+            (
+                &Notice::Active {
+                    consumer,
+                    is_active,
+                },
+                Source::Queue(subscription),
+            ) if subscription.is_served_by(consumer) => {
+                subscription.is_active = is_active;
+                LinkState {
+                    is_active: Some(is_active),
+                    ..state(handle, link.allowance)
+                }
+            }
             _ => return,
         };
         reply::flow(&mut cx.out, self.channel, &self.windows, Some(state));
@@ -99,17 +100,29 @@ impl Session {
         for (link, subscription) in self.links.values().filter_map(Link::subscription) {
             match is_paused {
                 true => cx.queues.grant(subscription.consumer, 0, Ask::Nothing),
-                false => cx.queues.grant(
-                    subscription.consumer,
-                    link.allowance.limit,
-                    subscription.ask,
-                ),
+                false => subscription.grant(&mut cx.queues, link.allowance),
             }
         }
     }
 }
 
-fn state(handle: u32, allowance: Allowance) -> LinkState {
+/// The answer to a drain or an echo on a link for which no queue has a message.
+pub(super) fn answer_without_queue(
+    handle: u32,
+    allowance: &mut Allowance,
+    drain: bool,
+) -> LinkState {
+    if drain {
+        allowance.drain();
+    }
+    LinkState {
+        available: Some(0),
+        drain,
+        ..state(handle, *allowance)
+    }
+}
+
+pub(super) fn state(handle: u32, allowance: Allowance) -> LinkState {
     LinkState {
         handle,
         delivery_count: allowance.delivery_count(),

@@ -57,12 +57,10 @@ impl Session {
         let item = match event {
             Event::Delivered { deliveries, .. } => Item::Deliveries(deliveries.into_iter()),
             Event::Notice { notice, .. } => Item::Notice(notice),
-            Event::TimedOut { after_ms, .. } => Item::Detach(Condition::PreconditionFailed.because(format!(
-                "a delivery from {} was not settled within {after_ms} ms; settle sooner, or raise the consumer timeout",
-                named()
-            ))),
+            Event::TimedOut { after_ms, .. } => Item::TimedOut(after_ms),
             Event::Cancelled { .. } => Item::Detach(
-                Condition::ResourceDeleted.because(format!("{} was deleted, or its home is down", named())),
+                Condition::ResourceDeleted
+                    .because(format!("{} was deleted, or its home is down", named())),
             ),
             Event::Confirmed { .. } => return,
         };
@@ -118,6 +116,7 @@ impl Session {
                 Item::Deliveries(deliveries) => self.send_deliveries(cx, handle, deliveries),
                 Item::Notice(notice) => self.tell(cx, handle, &notice),
                 Item::Detach(error) => self.fail_link(cx, handle, error),
+                Item::TimedOut(after_ms) => self.release_deliveries(cx, handle, after_ms),
                 Item::Flow(state) => {
                     reply::flow(&mut cx.out, self.channel, &self.windows, Some(state))
                 }
@@ -129,6 +128,7 @@ impl Session {
                 }
             }
         }
+        self.resume_link(cx);
         self.pace_queues(cx);
     }
 

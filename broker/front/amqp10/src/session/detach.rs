@@ -152,6 +152,8 @@ impl Session {
             cx.client.front.metrics.consumers.dec();
             self.unsettled
                 .retain(|_, receipt| receipt.consumer != subscription.consumer);
+            self.released.retain(|_, of| *of != handle);
+            self.resumable.retain(|of| *of != handle);
             if subscription.queue.auto_delete {
                 remains.auto_delete.push(subscription.queue.clone());
             }

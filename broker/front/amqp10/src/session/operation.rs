@@ -27,6 +27,8 @@ pub(super) enum Done {
     Counted(Option<Error>),
     Resolved(Bytes, Result<Node, Fault>),
     Subscribed(Bytes, Result<(), Fault>),
+    /// The link with this handle has a new consumer after a timeout.
+    Resumed(u32, Result<(), Fault>),
     /// The reply to a management request, for the link with this handle.
     Managed(u32, Result<Bytes, Error>),
     Detached {
@@ -99,6 +101,7 @@ impl Session {
             Done::Counted(refusal) => refusal.map_or(Ok(()), Err),
             Done::Resolved(attach, node) => self.resolved(cx, &attach, node),
             Done::Subscribed(attach, outcome) => self.subscribed(cx, &attach, outcome),
+            Done::Resumed(handle, outcome) => self.resumed(cx, handle, outcome),
             Done::Managed(handle, reply) => {
                 reply.and_then(|reply| self.enqueue_managed(cx, handle, reply))
             }

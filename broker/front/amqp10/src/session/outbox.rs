@@ -41,6 +41,8 @@ pub(super) enum Item {
     Notice(Notice),
     /// The consumer's last event.
     Detach(Error),
+    /// The same after a consumer timeout of so many milliseconds.
+    TimedOut(u64),
     /// An encoded reply. Its link has counted it.
     Message(Bytes),
     Flow(LinkState),

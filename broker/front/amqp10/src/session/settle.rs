@@ -35,6 +35,9 @@ impl Session {
             None if disposition.settled => Told::Released,
             None => return Ok(()),
         };
+        if !self.released.is_empty() {
+            self.settle_released(numbers(self.deliveries, disposition));
+        }
         let taken = self
             .unsettled
             .extract_if(numbers(self.deliveries, disposition), |_, _| true);
@@ -49,6 +52,8 @@ impl Session {
             let range = (disposition.first, disposition.last);
             reply::settlement(&mut cx.out, self.channel, range, disposition.state);
         }
+        // At once, so that the next frame finds the new consumer.
+        self.resume_link(cx);
         Ok(())
     }
 }

@@ -77,6 +77,7 @@ impl Hosted {
                     position,
                     reason,
                     size,
+                    ..
                 } => {
                     if self.machine.config().passes_on(reason) {
                         let new = || Box::new(Letters::new(context.links.budget()));
