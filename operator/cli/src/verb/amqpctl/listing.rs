@@ -175,6 +175,15 @@ pub(super) fn of(verb: &str) -> Option<&'static List> {
     LISTS.iter().find(|list| list.verb == verb)
 }
 
+/// Commas separate columns too, as in `rabbitmqctl`.
+fn columns_of<'a>(arguments: &[&'a str]) -> Vec<&'a str> {
+    let columns = arguments.iter().flat_map(|argument| argument.split(','));
+    columns
+        .map(str::trim)
+        .filter(|column| !column.is_empty())
+        .collect()
+}
+
 impl List {
     pub(super) async fn print(
         &self,
@@ -189,10 +198,11 @@ impl List {
         })?;
         let (path, arguments) = self.path(vhost, arguments)?;
         let all = management.get(&path).await?;
-        let columns = if arguments.is_empty() {
+        let named = columns_of(arguments);
+        let columns = if named.is_empty() {
             self.columns
         } else {
-            arguments
+            &named
         };
         let is_bare = words.has("silent") || words.has("bare");
         output::print(&self.text(&all, columns, words.formatter, is_bare)?)

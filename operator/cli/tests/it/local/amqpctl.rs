@@ -121,6 +121,8 @@ fn formatters_print_what_rabbitmqctl_prints() {
         "\"user\",\"tags\"\n\"a,b\",\"[]\"\n\"guest\",\"[administrator]\"\n"
     );
     assert_eq!(ctl("amqpctl list_queues --formatter json"), "[\n]\n");
+    let spaced = ctl("amqpctl list_exchanges name type durable");
+    assert_eq!(ctl("amqpctl list_exchanges name,type, durable"), spaced);
     assert_eq!(ctl("amqpctl add_vhost v --formatter csv"), "");
     let pinged = ctl("amqpctl ping --formatter json");
     assert_eq!(pinged, "{\"message\":\"Ping succeeded\"}\n");
