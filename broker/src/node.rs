@@ -24,6 +24,7 @@ use tokio::sync::{Mutex, watch};
 use tokio::task::{JoinHandle, JoinSet, spawn_blocking};
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
+use tokio_util::task::AbortOnDropHandle;
 
 use crate::Config;
 use advertising::Advertising;
@@ -101,6 +102,8 @@ pub fn run(config: Config) -> BoxFuture<'static, anyhow::Result<End>> {
         } else {
             broker_runtime::trim::keep_request_buffers();
         }
+        let _trimming =
+            AbortOnDropHandle::new(tokio::spawn(broker_runtime::trim::return_free_memory()));
         let sockets = Sockets::bind(&config).await?;
         let mut node = tokio::select! {
             node = Node::start(config, sockets) => node?,

@@ -180,7 +180,6 @@ pub fn start(parts: Parts) -> std::io::Result<Partitions> {
     let logs = directory.join(PARTITIONS);
     std::fs::create_dir_all(&logs)?;
     let file_system = Arc::new(FileSystem::holding(&logs)?);
-    let tails = Arc::new(Budget::new(config.tails_bytes_max));
     let keeper = tier::keeper::Keeper::new(this, metadata.clone(), remote.clone());
     let context = Arc::new(Context {
         this,
@@ -190,7 +189,7 @@ pub fn start(parts: Parts) -> std::io::Result<Partitions> {
         opened_after: left,
         resources: Resources {
             descriptors: Arc::new(Descriptors::new(config.open_files_max)),
-            tail: tails.clone(),
+            tail: Arc::new(Budget::new(config.tails_bytes_max)),
             disk: Arc::new(remover.clone()),
         },
         remover,
@@ -249,10 +248,6 @@ pub fn start(parts: Parts) -> std::io::Result<Partitions> {
         runtime.spawn(watchdog.run()),
         runtime.spawn(follower.run(metadata.watch())),
         runtime.spawn(driver::watch_peers(alive, drivers.clone())),
-        runtime.spawn(broker_runtime::trim::when_quiet({
-            let tails = Arc::downgrade(&tails);
-            move || Some(tails.upgrade()?.used_bytes())
-        })),
     ];
     Ok(Partitions {
         roster,

@@ -283,10 +283,6 @@ impl Queues {
         let grace = links.config().stranded_grace;
         tokio::spawn(metadata::seal::sweep(parts.metadata.clone()));
         tokio::spawn(stranded::sweep(parts.metadata, grace));
-        let counted = Arc::downgrade(links.budget());
-        tokio::spawn(broker_runtime::trim::when_quiet(move || {
-            Some(counted.upgrade()?.used_bytes())
-        }));
         tokio::spawn(pressure::watch(
             Arc::downgrade(&links),
             parts.dir,

@@ -1,44 +1,81 @@
-//! Gives memory back to the system after a peak.
+//! Gives free memory back to the system.
 //!
-//! What thousands of logs keep of their newest batches, and queues of their messages, lies between what lives longer. Let
-//! go of, it leaves holes, which the C library keeps for itself until it is asked.
+//! Freed blocks lie between those that live longer, and the C library keeps such holes until it is asked. One task asks for the
+//! whole process. It goes by the allocator's own figures, so it does not matter which part has freed the memory.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-/// Between two looks.
-const LOOK_EVERY: Duration = Duration::from_secs(10);
+/// A look locks each arena while it walks the free blocks. The pause after it is so many times as long, within these bounds.
+const PAUSE_FACTOR: u32 = 1_000;
+const PAUSE_MIN: Duration = Duration::from_secs(10);
+const PAUSE_MAX: Duration = Duration::from_secs(60);
 
-/// Less is not worth the walk over all that is allocated.
-const WORTH_BYTES: usize = 8 << 20;
+/// Less is not worth the page faults when it is used again. Neither is less than a [`WORTH_PART`] of the allocated memory.
+const WORTH_BYTES: i64 = 8 << 20;
+const WORTH_PART: i64 = 8;
 
-/// The most that was held since memory was last given back.
+#[derive(Clone, Copy, Debug)]
+struct Usage {
+    /// Anonymous memory.
+    resident_bytes: i64,
+    allocated_bytes: i64,
+}
+
+/// The least difference between resident and allocated memory since the last trim. No trim frees that part: it consists of
+/// stacks, and of holes that are smaller than a page.
 #[derive(Debug, Default)]
-struct Peak(usize);
+struct Floor(Option<i64>);
 
-impl Peak {
-    /// Takes a look; true when most of what was held is free.
-    fn has_passed(&mut self, used_bytes: usize) -> bool {
-        self.0 = self.0.max(used_bytes);
-        let passed = self.0 >= WORTH_BYTES && used_bytes <= self.0 / 4;
-        if passed {
-            self.0 = used_bytes;
+impl Floor {
+    /// True if enough memory has become free.
+    fn is_trim_due(&mut self, usage: Usage) -> bool {
+        let unused = usage.resident_bytes - usage.allocated_bytes;
+        let floor = *self.0.insert(self.0.unwrap_or(unused).min(unused));
+        unused - floor >= WORTH_BYTES.max(usage.allocated_bytes / WORTH_PART)
+    }
+
+    fn look(&mut self) {
+        if usage().is_some_and(|usage| self.is_trim_due(usage)) {
+            trim();
+            self.0 = usage().map(|usage| usage.resident_bytes - usage.allocated_bytes);
         }
-        passed
     }
 }
 
-/// Looks at `used_bytes` until that is `None`.
-pub async fn when_quiet(used_bytes: impl Fn() -> Option<usize>) {
-    let mut peak = Peak::default();
+/// Runs once in a process, from its start.
+pub async fn return_free_memory() {
+    let mut floor = Floor::default();
     loop {
-        tokio::time::sleep(LOOK_EVERY).await;
-        let Some(used_bytes) = used_bytes() else {
+        let look = tokio::task::spawn_blocking(move || {
+            let began = Instant::now();
+            floor.look();
+            (floor, began.elapsed())
+        });
+        let Ok((looked, took)) = look.await else {
             return;
         };
-        if peak.has_passed(used_bytes) {
-            tokio::task::spawn_blocking(trim);
-        }
+        floor = looked;
+        tokio::time::sleep((took * PAUSE_FACTOR).clamp(PAUSE_MIN, PAUSE_MAX)).await;
     }
+}
+
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+#[allow(unsafe_code)]
+fn usage() -> Option<Usage> {
+    let status = std::fs::read_to_string("/proc/self/status").ok()?;
+    let (_, rest) = status.split_once("RssAnon:")?;
+    let resident_kib: i64 = rest.split_whitespace().next()?.parse().ok()?;
+    // SAFETY: may be called at any time from any thread; it only reads the allocator's lists, under their locks.
+    let info = unsafe { libc::mallinfo2() };
+    Some(Usage {
+        resident_bytes: resident_kib << 10,
+        allocated_bytes: i64::try_from(info.uordblks + info.hblkhd).ok()?,
+    })
+}
+
+#[cfg(not(all(target_os = "linux", target_env = "gnu")))]
+fn usage() -> Option<Usage> {
+    None
 }
 
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
@@ -105,13 +142,37 @@ mod tests {
     }
 
     #[test]
-    fn memory_is_given_back_once_after_a_peak() {
-        let mut peak = Peak::default();
-        let looks = [0, 64 << 20, 60 << 20, 17 << 20, 16 << 20, 0, 7 << 20, 0];
-        let given = looks.map(|used| peak.has_passed(used));
-        assert_eq!(
-            given,
-            [false, false, false, false, true, true, false, false]
-        );
+    fn memory_is_given_back_when_enough_of_it_has_become_free() {
+        let mut floor = Floor::default();
+        let looks_mib = [
+            (5, 3),
+            (66, 64),
+            (66, 60),
+            (66, 16),
+            (402, 400),
+            (402, 360),
+            (402, 340),
+        ];
+        let due = looks_mib.map(|(resident, allocated): (i64, i64)| {
+            floor.is_trim_due(Usage {
+                resident_bytes: resident << 20,
+                allocated_bytes: allocated << 20,
+            })
+        });
+        assert_eq!(due, [false, false, false, true, false, false, true]);
+    }
+
+    #[test]
+    #[cfg(all(target_os = "linux", target_env = "gnu"))]
+    fn holes_that_no_budget_has_counted_are_given_back() {
+        let resident = || usage().map_or(0, |usage| usage.resident_bytes);
+        let mut floor = Floor::default();
+        floor.look();
+        let mut blocks: Vec<Vec<u8>> = (0..4_096).map(|_| vec![1; 32 << 10]).collect();
+        let kept: Vec<Vec<u8>> = blocks.drain(..).skip(63).step_by(64).collect();
+        let before = resident();
+        floor.look();
+        assert!(before - resident() > 64 << 20, "{before} {}", resident());
+        drop(std::hint::black_box(kept));
     }
 }

@@ -141,13 +141,6 @@ impl Front {
             mesh.clone(),
         );
         let replies = Room::new(limits.reply_bytes_max);
-        tokio::spawn(broker_runtime::trim::when_quiet({
-            let replies = Arc::downgrade(&replies);
-            move || {
-                let replies = replies.upgrade()?;
-                Some(replies.bytes_max().saturating_sub(replies.free_bytes()))
-            }
-        }));
         let connections = Connections::new(limits.connections.clone());
         Arc::new(Self {
             transactions,
