@@ -21,6 +21,18 @@ pub(crate) fn replace(disk: &dyn Disk, path: &Path, bytes: &[u8]) -> io::Result<
     directory.map_or(Ok(()), |path| disk.sync_directory(path))
 }
 
+/// As [`replace`], with a seal behind `value`.
+pub(crate) fn replace_sealed(disk: &dyn Disk, path: &Path, value: &[u8]) -> io::Result<()> {
+    replace(disk, path, &[value, &seal_of(value)].concat())
+}
+
+/// The value in a file that has a seal behind it. `None` if the file is missing or damaged.
+pub(crate) fn read_sealed<const N: usize>(path: &Path) -> Option<[u8; N]> {
+    let bytes = fs::read(path).ok()?;
+    let (value, seal) = bytes.split_first_chunk::<N>()?;
+    (seal == seal_of(value)).then_some(*value)
+}
+
 /// Writes beside `path` what is to come there. It has to be synced before [`put`].
 pub(crate) fn prepare(path: &Path, bytes: &[u8]) -> io::Result<File> {
     let mut file = File::create(temporary(path))?;
@@ -66,12 +78,7 @@ fn put_offset(path: &Path, offset: Offset) -> io::Result<File> {
 
 /// The offset kept in `path`; `None` when there is none or it is not whole.
 pub(crate) fn read_offset(path: &Path) -> Option<Offset> {
-    let bytes = fs::read(path).ok()?;
-    let (value, seal) = bytes.split_at_checked(8)?;
-    if seal != seal_of(value) {
-        return None;
-    }
-    Some(Offset(i64::from_be_bytes(value.try_into().ok()?)))
+    read_sealed(path).map(i64::from_be_bytes).map(Offset)
 }
 
 /// Distance of the bytes from zero by a small polynomial. Any one changed byte changes it; guards a few

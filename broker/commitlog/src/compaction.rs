@@ -7,7 +7,7 @@
 //! ```text
 //! DIR/compaction/   segments being written            removed by the next start
 //! DIR/compacted/    all of them, whole and synced     put in place by the next start
-//! DIR/compacted-to  below it each key is there once   0 when missing
+//! DIR/compacted-to  below it each key is there once   moves in with the new segments
 //! DIR/purged        see [`Purged`]                    moves in with the new segments
 //! DIR/inherited     see [`Inherited`]                 written before the copied batches
 //! ```
@@ -210,7 +210,10 @@ impl Compaction {
             }
         }
         let unfinished = install::unfinished(&self.dir);
-        (purged.store(&System, &unfinished)).map_err(Error::io("write into", unfinished))?;
+        let compacted_to = unfinished.join(crate::log::files::COMPACTED_TO);
+        crate::checkpoint::sync_offset(&System, &compacted_to, newest.upto())
+            .and_then(|()| purged.store(&System, &unfinished))
+            .map_err(Error::io("write into", unfinished))?;
         install::complete(&self.dir, &groups)?;
         Ok(Some(Compacted {
             groups,

@@ -163,7 +163,7 @@ impl Local {
 
     fn go_on(&mut self, now_ms: i64) -> Vec<Effect> {
         if self.machine.is_leading()
-            && let Err(error) = self.adopt_store(now_ms)
+            && let Err(error) = self.adopt_store(now_ms).and_then(|_| self.end_copy())
         {
             self.fault = Some(Fault::of(&error, now_ms));
             return Vec::new();

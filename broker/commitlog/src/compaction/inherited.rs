@@ -19,19 +19,25 @@ pub struct Inherited {
 }
 
 impl Inherited {
+    /// Storing the default needs no free space, so that a log on a full disk can be emptied.
     pub(crate) fn store(self, disk: &dyn Disk, dir: &Path) -> io::Result<()> {
+        let path = dir.join(files::INHERITED);
+        if self == Self::default() {
+            return match fs::remove_file(path) {
+                Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
+                _ => disk.sync_directory(dir),
+            };
+        }
         let mut bytes = self.compacted_to.0.to_be_bytes().to_vec();
         bytes.extend(self.epoch.0.to_be_bytes());
-        bytes.extend(checkpoint::seal_of(&bytes));
-        checkpoint::replace(disk, &dir.join(files::INHERITED), &bytes)
+        checkpoint::replace_sealed(disk, &path, &bytes)
     }
 
     /// `None` if the file is missing or damaged.
     pub(crate) fn load(dir: &Path) -> Option<Self> {
-        let bytes = fs::read(dir.join(files::INHERITED)).ok()?;
-        let (value, seal) = bytes.split_at_checked(12)?;
+        let value = checkpoint::read_sealed::<12>(&dir.join(files::INHERITED))?;
         let (offset, epoch) = value.split_at_checked(8)?;
-        (seal == checkpoint::seal_of(value)).then_some(Self {
+        Some(Self {
             compacted_to: Offset(i64::from_be_bytes(offset.try_into().ok()?)),
             epoch: Epoch(i32::from_be_bytes(epoch.try_into().ok()?)),
         })

@@ -116,9 +116,11 @@ pub(crate) fn move_in(dir: &Path) -> Result<Vec<PathBuf>, Error> {
             }
         }
     }
-    match fs::rename(from.join(files::PURGED), dir.join(files::PURGED)) {
-        Err(e) if e.kind() != io::ErrorKind::NotFound => return Err(failed(e)),
-        _ => {}
+    for name in [files::PURGED, files::COMPACTED_TO] {
+        match fs::rename(from.join(name), dir.join(name)) {
+            Err(e) if e.kind() != io::ErrorKind::NotFound => return Err(failed(e)),
+            _ => {}
+        }
     }
     System.sync_directory(dir).map_err(failed)?;
     remove_all(&from)?;

@@ -3,7 +3,7 @@
 //! A tombstone or a marker changes the meaning of earlier records. A copy of the log that has those records and lacks the
 //! tombstone or marker is wrong. [`Purged`] lets a copy find out whether it can have missed one.
 
-use std::{fs, hash::Hasher, io, path::Path};
+use std::{hash::Hasher, io, path::Path};
 
 use model::Offset;
 use siphasher::sip::SipHasher13;
@@ -63,17 +63,15 @@ impl Purged {
     }
 
     pub(crate) fn store(self, disk: &dyn Disk, dir: &Path) -> io::Result<()> {
-        let mut bytes = [self.below.0.to_be_bytes(), self.digest.to_be_bytes()].concat();
-        bytes.extend(checkpoint::seal_of(&bytes));
-        checkpoint::replace(disk, &dir.join(files::PURGED), &bytes)
+        let bytes = [self.below.0.to_be_bytes(), self.digest.to_be_bytes()].concat();
+        checkpoint::replace_sealed(disk, &dir.join(files::PURGED), &bytes)
     }
 
     /// `None` if the file is missing or damaged.
     pub(crate) fn load(dir: &Path) -> Option<Self> {
-        let bytes = fs::read(dir.join(files::PURGED)).ok()?;
-        let (value, seal) = bytes.split_at_checked(16)?;
+        let value = checkpoint::read_sealed::<16>(&dir.join(files::PURGED))?;
         let (below, digest) = value.split_at_checked(8)?;
-        (seal == checkpoint::seal_of(value)).then_some(Self {
+        Some(Self {
             below: Offset(i64::from_be_bytes(below.try_into().ok()?)),
             digest: u64::from_be_bytes(digest.try_into().ok()?),
         })

@@ -161,12 +161,15 @@ impl Log {
             return Ok(());
         }
         let shared = self.shared();
-        let is_first = !shared.dir.join(files::LOG_START).exists();
-        self.store_start(offset)?;
-        if is_first {
+        let path = shared.dir.join(files::LOG_START);
+        if !path.exists() {
+            self.store_start(start)?;
+            // Without the file, the next try syncs its name again.
             let synced = shared.disk.sync_directory(&shared.dir);
+            let synced = synced.inspect_err(|_| drop(std::fs::remove_file(&path)));
             synced.map_err(Error::io("sync", &*shared.dir))?;
         }
+        self.store_start(offset)?;
         let segments = self.shared().snapshot();
         let gone = segments
             .windows(2)

@@ -196,9 +196,17 @@ impl Attached {
         !self.is_resumed
     }
 
-    /// The front has no consumer yet, and would take a cancel for a consume-ok.
-    pub(super) fn is_refused(&self) -> bool {
+    /// Its host has cancelled it. Returns whether that fails its consume instead, which a resume may have overtaken.
+    /// The front would take the cancel for a consume-ok.
+    pub(super) fn refuse_by_cancel(&mut self) -> bool {
+        self.is_refused |= self.is_attaching && self.is_resumed;
         self.is_refused
+    }
+
+    /// Its host has accepted the consume. Returns false if a cancel has come first.
+    pub(super) fn accept(&mut self) -> bool {
+        self.is_attaching &= self.is_refused;
+        !self.is_refused
     }
 
     /// Returns the state for another consume after a refusal.

@@ -85,7 +85,7 @@ impl Session {
         self.flush();
         let queue = request.queue;
         let caller = self.caller();
-        let call = caller.call(&queue, |call| Op::Consume(resume, call));
+        let call = caller.consume(&queue, resume);
         let mut guard = Entered {
             caller,
             consumer,
@@ -309,6 +309,12 @@ impl Caller {
         self.call_for(None, queue, op)
     }
 
+    fn consume(&self, queue: &Arc<Queue>, resume: Resume) -> Call {
+        self.call_for(Some(resume.consumer), queue, |call| {
+            Op::Consume(resume, call)
+        })
+    }
+
     fn call_for(
         &self,
         getter: Option<u32>,
@@ -390,7 +396,7 @@ impl Entered {
             let Some((queue, resume)) = self.ask_again() else {
                 return Ok(Reply::NotFound);
             };
-            call = self.caller.call(&queue, |call| Op::Consume(resume, call));
+            call = self.caller.consume(&queue, resume);
         }
     }
 

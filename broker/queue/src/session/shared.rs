@@ -234,7 +234,12 @@ impl Shared {
             Response::Cancelled {
                 consumer,
                 by_client: false,
-            } if consumers.get(consumer).is_some_and(Attached::is_refused) => false,
+            } if consumers
+                .get_mut(consumer)
+                .is_some_and(Attached::refuse_by_cancel) =>
+            {
+                false
+            }
             Response::Cancelled { consumer, .. } | Response::TimedOut { consumer, .. } => {
                 if let Some(attached) = consumers.get_mut(consumer) {
                     attached.end();
@@ -244,6 +249,12 @@ impl Shared {
             Response::Called { call, reply } => {
                 if let Reply::Closed { consumer } = reply
                     && consumers.get_mut(consumer).is_some_and(|c| !c.refuse())
+                {
+                    *reply = Reply::Unavailable;
+                }
+                if matches!(reply, Reply::Consuming)
+                    && let Some(consumer) = self.mailbox.getter(*call)
+                    && consumers.get_mut(&consumer).is_some_and(|c| !c.accept())
                 {
                     *reply = Reply::Unavailable;
                 }

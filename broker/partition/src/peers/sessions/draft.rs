@@ -156,7 +156,10 @@ impl Draft {
         let deleted = log_start.min(high_watermark);
         let keeps_deleted = look.standing.start.is_some_and(|start| start < deleted);
         let awaits_watermark = look.standing.is_read && high_watermark > look.told;
-        if !keeps_deleted && !awaits_watermark {
+        // A partial copy of a compacted log learns only from an answer that it has to start over.
+        let position = look.standing.position;
+        let may_be_partial = look.told == Offset::UNKNOWN && position.held < position.next;
+        if !keeps_deleted && !awaits_watermark && !may_be_partial {
             return;
         }
         self.found.push(Found {

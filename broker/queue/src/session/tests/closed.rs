@@ -24,7 +24,12 @@ async fn a_closed_queue_cancels_a_resumed_consumer() {
         let resume = consumer().1.shared.consumers.lock()[&1].resume;
         let entered = client.session.enter(client.channel, &queue, resume);
         let shared = client.session.shared.clone();
-        (shared.consumers.lock().get_mut(&entered.0).unwrap()).arrived(0);
+        {
+            let mut consumers = shared.consumers.lock();
+            let attached = consumers.get_mut(&entered.0).unwrap();
+            attached.arrived(0);
+            assert!(attached.accept());
+        }
         let links = client.session.links.clone();
         links.send(links.host(&queue), shared.resumes_of(queue.id).unwrap());
         let consumers = client.session.stats(&queue).await.map(|of| of.consumers);
@@ -34,18 +39,26 @@ async fn a_closed_queue_cancels_a_resumed_consumer() {
 }
 
 #[test]
-fn a_consume_that_is_refused_before_its_resume_fails_without_a_cancel() {
-    let (links, session, consumer) = consumer();
-    let (call, mut answer) = session.shared.mailbox.call(None);
-    assert_eq!(session.shared.resumes(true, |_| true).len(), 1);
-    let consumer = consumer.0;
-    let reply = Reply::Closed { consumer };
-    let cancelled = Response::Cancelled {
-        consumer,
-        by_client: false,
-    };
-    let responses = vec![Response::Called { call, reply }, cancelled];
-    links.respond(session.shared.key, responses);
-    assert!(matches!(answer.try_recv(), Ok(Reply::Unavailable)));
-    assert!(!session.shared.consumers.lock()[&consumer].resume.holding);
+fn a_consume_that_crosses_a_refused_resume_fails_without_a_cancel() {
+    // In the last case the queue has opened again before the consume came.
+    for (is_resume_first, is_open) in [(false, false), (true, false), (true, true)] {
+        let (links, session, Consumer(consumer)) = consumer();
+        let (call, mut answer) = session.shared.mailbox.call(Some(consumer));
+        assert_eq!(session.shared.resumes(true, |_| true).len(), 1);
+        let reply = match is_open {
+            true => Reply::Consuming,
+            false => Reply::Closed { consumer },
+        };
+        let cancelled = Response::Cancelled {
+            consumer,
+            by_client: false,
+        };
+        let mut responses = vec![Response::Called { call, reply }, cancelled];
+        if is_resume_first {
+            responses.reverse();
+        }
+        links.respond(session.shared.key, responses);
+        assert!(matches!(answer.try_recv(), Ok(Reply::Unavailable)));
+        assert!(!session.shared.consumers.lock()[&consumer].resume.holding);
+    }
 }
