@@ -14,9 +14,13 @@ use std::sync::Arc;
 use model::{BrokerId, TopicId};
 
 use super::command::{Reassignment, Refusal, Reply};
+use super::feature::Level;
 use super::image::{Image, Partition};
 use super::rebalance::Purpose;
 use super::{partition, topic};
+
+/// From this level on, a cancel does not rely on the copy of a broker that is away.
+const PROVEN_COPY_LEVEL: Level = Level(11);
 
 /// Decides each partition by itself, in order; the answers are in the same order.
 pub(super) fn reassign(
@@ -85,7 +89,8 @@ pub(super) fn cancel(image: &mut Image, (topic, number): (TopicId, i32)) -> Resu
     let lossy = in_sync.is_empty() && !present.isr.is_empty();
     let drops_restarted =
         present.isr.is_empty() && !present.restarted.iter().all(|r| stays(&r.broker));
-    if (lossy || drops_restarted) && !partition::unclean_allowed(image, topic) {
+    let drops_copy = present.relies_on_added(image) && !present.can_revert(image);
+    if (lossy || drops_restarted || drops_copy) && !partition::unclean_allowed(image, topic) {
         let name = image
             .topics
             .get(&topic)
@@ -151,15 +156,21 @@ impl Partition {
     }
 
     /// Whether a replica from before the move has all acknowledged records, so that a cancel loses none.
-    pub fn can_revert(&self) -> bool {
+    pub fn can_revert(&self, image: &Image) -> bool {
         let mut old = self.replicas.iter().filter(|id| !self.adding.contains(id));
-        old.any(|id| self.counts_on(*id))
+        let needs_proof = self.relies_on_added(image);
+        old.any(|id| self.counts_on(*id) && (image.is_active(*id) || !needs_proof))
+    }
+
+    /// Whether an added replica may have the last copy. A broker that is away can return with an empty disk.
+    fn relies_on_added(&self, image: &Image) -> bool {
+        image.level >= PROVEN_COPY_LEVEL && self.adding.iter().any(|id| self.is_candidate(*id))
     }
 
     /// Whether a move of the controller can neither be cancelled nor reach its target. The planner gives it a new target.
     pub fn is_stranded(&self, image: &Image) -> bool {
         self.moved_for.is_some()
-            && !self.can_revert()
+            && !self.can_revert(image)
             && self.target().any(|id| !image.accepts_replicas(id))
     }
 

@@ -70,7 +70,7 @@ pub fn follow_up(image: &Image, is_overdue: &dyn Fn(BrokerId) -> bool) -> Vec<Co
     let mut requests = Vec::new();
     let stuck = moving_partitions(image).filter(|(_, state)| {
         let is_dead = |id| !image.is_active(id) && cannot_receive(id);
-        state.can_revert()
+        state.can_revert(image)
             && (state.adding.iter().any(|id| cannot_receive(*id)) || state.target().any(is_dead))
     });
     let partitions: Vec<_> = stuck.map(|(id, _)| (id.topic, id.partition)).collect();
@@ -125,7 +125,7 @@ pub fn is_endless(image: &Image, run: Run) -> bool {
 /// False if no move can be required. It is much cheaper than a plan.
 pub fn may_require_moves(image: &Image) -> bool {
     !image.cordoned.is_empty()
-        || moving_partitions(image).any(|(_, state)| !state.can_revert())
+        || moving_partitions(image).any(|(_, state)| !state.can_revert(image))
         || !image.rebalance.factors.is_empty()
         || image.indexes().has_zone_rules()
 }

@@ -126,7 +126,7 @@ fn reassignments(image: &Image, asked: &PartitionMoves) -> Result<Vec<Reassignme
                 format!("{name} is named twice; keep one entry"),
             ));
         }
-        if one.replicas.is_none() && state.is_moving() && !state.can_revert() {
+        if one.replicas.is_none() && state.is_moving() && !state.can_revert(image) {
             let message =
                 format!("no old replica of {name} has all records; wait until one is in sync");
             return Err(Failure::new(ErrorCode::Conflict, message));

@@ -94,7 +94,7 @@ pub(super) fn cancel(image: &mut Image, partitions: Vec<(TopicId, i32)>) {
     for (topic, number) in partitions {
         // A move has to go on if only its new replicas are complete, also where unclean elections are allowed.
         let found = partition::find(image, topic, number);
-        if found.is_ok_and(|p| p.moved_for.is_some() && p.can_revert()) {
+        if found.is_ok_and(|p| p.moved_for.is_some() && p.can_revert(image)) {
             reassignment::cancel(image, (topic, number)).ok();
         }
     }

@@ -115,6 +115,32 @@ fn a_move_that_is_called_off_goes_back_to_the_replicas_before_the_first() {
 }
 
 #[test]
+fn a_cancel_keeps_an_added_copy_while_the_old_replica_is_away() {
+    let (mut cluster, topic) = on(&[0, 3]);
+    cluster.image.level = crate::metadata::feature::Level(11);
+    cluster.fence(3);
+    reassign(&mut cluster, topic, &[1, 2]);
+    in_sync(&mut cluster, topic, &[0, 1]);
+    let lives = [0, 1].map(|id| (BrokerId(id), cluster.epoch(id))).into();
+    cluster.done(Command::Recovery(
+        crate::metadata::recovery::Request::Fence { lives },
+    ));
+    let offline = cluster.partition(topic, 0).clone();
+    assert!(
+        offline.leader.is_none()
+            && offline.counts_on(BrokerId(0))
+            && offline.counts_on(BrokerId(1))
+    );
+    let refused = ask(&mut cluster, topic, None, true);
+    assert!(matches!(
+        refused,
+        Some(Refusal::InvalidReplicaAssignment(_))
+    ));
+    cluster.unfence(0);
+    call_off(&mut cluster, topic);
+}
+
+#[test]
 fn what_a_move_alone_has_is_not_given_up_but_where_that_is_allowed() {
     let (mut cluster, topic) = on(&[0]);
     reassign(&mut cluster, topic, &[1, 2]);
