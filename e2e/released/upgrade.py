@@ -23,7 +23,7 @@ import feature_level
 import load
 import main as campaign
 import replicas
-from brokers import Brokers, Failure, wait_for
+from lib.cluster.isolated import Brokers, Failure, wait_for
 from history import History
 from kafka.errors import KafkaError
 from shards import Shards

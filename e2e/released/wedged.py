@@ -14,7 +14,7 @@ import pika
 import space
 from admin import QUEUES, Admin
 from backlog import Backlog
-from brokers import Brokers, Failure, wait_for
+from lib.cluster.isolated import Brokers, Failure, wait_for
 
 PATIENCE_S = 90
 RESERVE_BYTES = 128 << 20
