@@ -179,12 +179,12 @@ def mosquitto_programs() -> Path:
 
 
 @contextlib.contextmanager
-def mosquitto(folder: Path, port: int) -> Iterator[Target]:
+def mosquitto(folder: Path, port: int, more_lines: Sequence[str] = ()) -> Iterator[Target]:
     programs = mosquitto_programs()
     subprocess.run([programs / "mosquitto_passwd", "-c", "-b", folder / "passwords", "guest", "guest"], check=True)
     # As root, Mosquitto would change to a user who cannot read the folder.
     lines = [f"listener {port} {HOST}", f"password_file {folder}/passwords", "user root", "max_packet_size 16777216", "set_tcp_nodelay true"]
-    (folder / "mosquitto.conf").write_text("\n".join(lines) + "\n")
+    (folder / "mosquitto.conf").write_text("\n".join([*lines, *more_lines]) + "\n")
     with (folder / "log").open("w") as log, subprocess.Popen([programs.with_name("sbin") / "mosquitto", "-c", folder / "mosquitto.conf"], stderr=log) as process:
         try:
             until("Mosquitto", lambda: is_listening(port), START_DEADLINE_S)

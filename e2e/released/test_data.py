@@ -36,6 +36,19 @@ def assert_the_console_opens():
     assert b"<h1>Overview</h1>" in urllib.request.build_opener(urllib.request.HTTPCookieProcessor).open(login).read()
 
 
+def assert_a_declaration_gives_a_fed_queue_its_declarer():
+    def named():
+        return {queue["name"] for queue in admin("health")["queues_without_declarer"]["first"]}
+
+    def assert_only_the_other_is_named():
+        assert named() & {"quorum-fed", "quorum-filtered"} == {"quorum-filtered"}
+
+    assert "quorum-fed" in named()
+    with amqp() as connection:
+        connection.channel().queue_declare("quorum-fed", durable=True, arguments=stored_amqp.QUEUES["quorum-fed"][0])
+    eventually(assert_only_the_other_is_named)
+
+
 def test_everything_is_found_at_the_level_of_the_release(binary, release, level, tmp_path):
     data = unpack(release / "data.tar.xz", tmp_path)
     with running(binary, data, stored.config(level)):
@@ -52,6 +65,7 @@ def test_everything_is_found_after_a_raise_to_the_newest_level_and_a_restart(bin
     with running(binary, data, stored.config(level)):
         assert feature_level.levels(KAFKA)[0] == newest
         assert_everything_is_found(binary, data, release, level)
+        assert_a_declaration_gives_a_fed_queue_its_declarer()
 
 
 def test_a_new_cluster_restores_the_backup_of_the_release(binary, release, level, tmp_path):

@@ -39,11 +39,12 @@ pub use attempts::{Attempts, Outcomes};
 pub use listener::{Bound, Listener, Listeners, Origin};
 pub use login::{Login, Proof};
 pub use logins::{Logins, UsersError};
+pub use machine::metadata::security::Author;
 pub use permissions::Permissions;
 pub use rights::{Rights, scope_action};
 pub use security::{
-    Author, Resumed, Security, SessionCookies, SessionLogin, SessionRefused, SessionToken,
-    StartError, Unauthenticated,
+    Resumed, Security, SessionCookies, SessionLogin, SessionRefused, SessionToken, StartError,
+    Unauthenticated,
 };
 pub use settings::{AdminPlaintext, Limits, Settings};
 pub use users::{InvalidUsers, Users, algorithm_of, hashed, is_hash, is_password, users_file_line};

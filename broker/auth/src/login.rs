@@ -6,6 +6,7 @@ use std::time::Duration;
 use broker_runtime::clock::wall_ms;
 use machine::metadata::credential::DelegationToken;
 use machine::metadata::image::Image;
+use machine::metadata::security::{Author, AuthorAccount};
 use tokio::time::Instant;
 
 use super::grants::Grants;
@@ -26,7 +27,9 @@ pub struct Login {
     pub client_id: Option<Arc<str>>,
     /// From the claims of its token. [`Self::tags`] has the tags among them too.
     pub(crate) grants: Grants,
-    /// The metadata had a user of that name at the login.
+    /// Set if the broker has logged in for this author, long after its request.
+    pub(crate) author: Option<Arc<Author>>,
+    /// The metadata had a user of that name at the login, or at a later review.
     is_stored: bool,
     /// The index of those metadata.
     stored_at: u64,
@@ -53,6 +56,28 @@ impl Login {
         }
     }
 
+    /// Makes the objects of an import. What they do later needs the rights of `author`.
+    ///
+    /// An author that only a token has made an administrator has no rights to follow, so the broker takes its place.
+    pub fn importing(author: &Author) -> Self {
+        let lasting = match author.is_importer {
+            true => author.clone(),
+            false => Author::broker(&author.name),
+        };
+        Self {
+            author: Some(lasting.into()),
+            ..Self::trusted(&author.name)
+        }
+    }
+
+    /// An author that is an administrator may publish with any `user_id`.
+    pub(crate) fn acting_for(mut self, author: Option<Arc<Author>>) -> Self {
+        if author.is_some() && self.has_tag(ADMINISTRATOR) {
+            self.tags.push("impersonator".into());
+        }
+        Self { author, ..self }
+    }
+
     /// The same user, who may do everything in a virtual host in which it has no permission.
     pub(crate) fn into_trusted(self) -> Self {
         Self {
@@ -74,6 +99,7 @@ impl Login {
             ends: None,
             client_id: None,
             grants: Grants::default(),
+            author: None,
             is_stored: false,
             stored_at: 0,
             trusted: false,
@@ -137,6 +163,45 @@ impl Login {
             client_id: self.client_id.take(),
             ..newer
         };
+    }
+
+    /// The login with the present tags of its stored user. `None` if nothing has changed.
+    ///
+    /// A user of the users file that has been stored since the login has only its permissions from then on.
+    pub fn reviewed(&self, image: &Image) -> Option<Self> {
+        let author = self.author.as_deref();
+        let is_broker = author.is_some_and(|author| author.account == AuthorAccount::Broker);
+        let user = image.users.get(&*self.name);
+        let user = user.filter(|user| !user.is_deleted() && !is_broker)?;
+        let present = Self {
+            tags: user.tags.clone(),
+            is_stored: true,
+            stored_at: if self.is_stored {
+                self.stored_at
+            } else {
+                image.index
+            },
+            trusted: author.is_some_and(|author| author.is_importer),
+            ..self.clone()
+        };
+        let present = present
+            .with_grants(self.grants.clone())
+            .acting_for(self.author.clone());
+        (!self.is_stored || present.tags != self.tags).then_some(present)
+    }
+
+    /// Whether its stored user lacks a tag that it had at the login.
+    pub fn has_lost_tag(&self, image: &Image) -> bool {
+        let is_lost = |tag: &Arc<str>| {
+            let user = image.users.get(&*self.name);
+            !self.grants.tags.contains(tag) && user.is_some_and(|user| !user.tags.contains(tag))
+        };
+        self.tags.iter().any(is_lost)
+    }
+
+    /// Whether the broker has logged in for a stored flow, such as a shovel.
+    pub fn is_of_author(&self) -> bool {
+        self.author.is_some()
     }
 
     pub fn has_groups(&self) -> bool {

@@ -1,10 +1,10 @@
 //! Authenticates the clients of every front, and signals changes of access.
 
 mod author;
-mod changes;
 mod default_login;
 mod handshake;
 mod header;
+mod mandate;
 mod password;
 mod session;
 mod sign_on;
@@ -33,7 +33,6 @@ use super::settings::{AclSettings, Limits, Settings, TokenSecret};
 use super::throttle::Throttle;
 use super::{Listeners, Login, Logins, Origin, Proof, UsersError};
 
-pub use author::Author;
 pub use header::Unauthenticated;
 pub(crate) use session::random_text;
 pub use session::{Resumed, SessionCookies, SessionLogin, SessionRefused, SessionToken};
@@ -64,7 +63,6 @@ struct Inner {
     local_sessions: Mutex<Sessions>,
     /// `None` unless the console logs in by OpenID Connect.
     sign_on: Option<Arc<sign_on::SignOn>>,
-    changes: watch::Receiver<()>,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -97,9 +95,7 @@ impl Security {
             let opened = Audit::open(target, config.node_id.0, metrics.audit_dropped.clone());
             opened.map_err(|error| StartError::Audit(target.clone(), error))
         };
-        let (changed, changes) = watch::channel(());
-        tokio::spawn(changes::report(metadata.watch(), changed));
-        Ok(Self(Arc::new(Inner {
+        let security = Self(Arc::new(Inner {
             metadata,
             listeners,
             logins: Logins::open(config)?,
@@ -120,8 +116,9 @@ impl Security {
             derivations: password::Derivations::default(),
             local_sessions: Mutex::default(),
             sign_on: settings.console_client.clone().map(sign_on::SignOn::new),
-            changes,
-        })))
+        }));
+        security.0.metadata.judge_mandates(security.judge());
+        Ok(security)
     }
 
     pub fn register(&self, telemetry: &Telemetry) {
@@ -174,9 +171,9 @@ impl Security {
             || Box::pin(metadata.await_freshness(now)).await
     }
 
-    /// Marked as changed whenever a user, a permission or an ACL has changed. Other metadata wakes no connection.
+    /// Marked as changed with each later revision of rights. Other metadata wakes no connection.
     pub fn changes(&self) -> watch::Receiver<()> {
-        self.0.changes.clone()
+        self.0.metadata.watch_rights()
     }
 
     /// For a front with these connections.

@@ -61,6 +61,12 @@ pub(crate) fn attached_subjects(image: &Image, command: &Command) -> Vec<String>
             };
             of_declaration(image, vhost, name, kind, arguments)
         }
+        Command::DeclareFedQueue {
+            vhost,
+            name,
+            arguments,
+            ..
+        } => of_declaration(image, vhost, name, Kind::QuorumQueue, arguments),
         Command::DeclareStream {
             vhost,
             name,

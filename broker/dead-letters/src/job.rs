@@ -1,14 +1,17 @@
 //! Jobs that replay or drop dead letters. Those of one topic or queue run one after the other.
 
 use std::collections::{BTreeMap, HashSet};
+use std::sync::Arc;
 use std::time::Duration;
 
 use api::admin::{LetterAction, LetterJob, LetterJobSpec, LetterJobState, LetterStore};
 use broker_coordinator::Unavailable;
+use broker_metadata::MandateGuard;
 use broker_partition::leaders::{Refused, Run};
 use broker_runtime::clock::wall_ms;
 use broker_share::size_bytes;
 use bytes::Bytes;
+use machine::metadata::security::Mandate;
 use model::batch::Record;
 use model::{Offset, TopicPartition};
 use tokio::time::{Instant, timeout, timeout_at};
@@ -62,6 +65,7 @@ impl DeadLetters {
         store: LetterStore,
         id: String,
         spec: LetterJobSpec,
+        mandate: Option<Arc<Mandate>>,
     ) -> Result<LetterJob, Error> {
         check(&store, &id, &spec)?;
         let shown = LetterJob {
@@ -81,6 +85,7 @@ impl DeadLetters {
             topic: None,
             reserved: None,
             positions: Vec::new(),
+            mandate,
             left: Vec::new(),
             transfer: Transfer::default(),
         };
@@ -190,6 +195,19 @@ impl DeadLetters {
         }
     }
 
+    /// Fails the job if its author has lost a right that it needs.
+    pub(crate) async fn check_rights(
+        &self,
+        job: &Job,
+        guard: &mut MandateGuard,
+    ) -> Result<(), Error> {
+        let Some(mandate) = &job.mandate else {
+            return Ok(());
+        };
+        let checked = guard.check(&self.0.parts.metadata, mandate).await;
+        checked.map_err(|cause| Error::Invalid(format!("the job has stopped, because {cause}")))
+    }
+
     /// Waits until `due`, and returns whether the job is cancelled. A step that has begun always runs to its end.
     async fn is_cancelled_by(
         &self,
@@ -222,6 +240,7 @@ impl DeadLetters {
             ((rate * STEP_SECONDS) as usize).clamp(1, STEP_RECORDS_MAX)
         });
         let (mut due, mut order) = (Instant::now(), KeyOrder::default());
+        let mut guard = MandateGuard::default();
         while let Some(((number, offsets), topic)) = job.left.last().cloned().zip(job.topic) {
             let allowed = spec
                 .limit
@@ -259,6 +278,7 @@ impl DeadLetters {
             if self.is_cancelled_by(session, &job.shown.id, due).await? {
                 break;
             }
+            self.check_rights(job, &mut guard).await?;
             let keys: HashSet<_> = selected
                 .letters
                 .iter()

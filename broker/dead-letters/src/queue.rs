@@ -14,6 +14,7 @@ use std::time::Duration;
 use api::admin::{
     LetterAction, LetterFilter, LetterJob, LetterPage, LetterPosition, LetterSearch, LetterStore,
 };
+use broker_metadata::MandateGuard;
 use broker_queue::Message;
 use broker_queue::browse::BrowseError;
 use broker_queue::browse::page::{MESSAGES_MAX, SKIP_MAX};
@@ -296,6 +297,13 @@ impl DeadLetters {
             },
         ) = (self.queue(&job.store)?, job.shown.clone());
         let moves_to = self.check_action(&job.store, &spec.action, &spec.filter)?;
+        let (mut rights, mut guard) = (
+            self.0.parts.metadata.watch_rights(),
+            MandateGuard::default(),
+        );
+        self.check_rights(job, &mut guard).await?;
+        // A job that loses a right ends as a cancelled one does, so that its step is settled.
+        let mut allowed = Ok(());
         let is_whole_move = moves_to.is_some() && spec.filter == LetterFilter::default();
         // Neither an id nor the time of a death tells the chosen messages from equal or later ones.
         // Such a job only finishes its step.
@@ -340,6 +348,7 @@ impl DeadLetters {
         loop {
             let (ended, is_awaited) = tokio::select! {
                 biased;
+                Ok(()) = rights.changed() => (None, false),
                 ended = &mut replaying => (Some(ended), false),
                 () = running.must_store.notified() => (None, true),
                 () = sleep(PROGRESS_EVERY) => (None, false),
@@ -358,6 +367,7 @@ impl DeadLetters {
                 .change(vec![Change::Job(job.clone().into())])
                 .await?;
             if let Some(ended) = ended {
+                allowed?;
                 running.check_end(&ended.map_err(|error| replay_failed(&error, &job.store))?)?;
                 if is_interrupted && job.shown.done < limit {
                     return Err(Error::Invalid(
@@ -378,7 +388,12 @@ impl DeadLetters {
                         .is_none_or(|(_, job)| job.shown.state.has_ended())
                 })
                 .await?;
-            running.is_cancelled.store(is_cancelled, Ordering::Relaxed);
+            if allowed.is_ok() && !is_cancelled {
+                allowed = self.check_rights(job, &mut guard).await;
+            }
+            running
+                .is_cancelled
+                .store(is_cancelled || allowed.is_err(), Ordering::Relaxed);
         }
     }
 }

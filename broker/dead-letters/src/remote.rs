@@ -1,5 +1,6 @@
 //! Carries a request to the broker that coordinates its group, topic or queue. Requests and answers are JSON.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use api::admin::{
@@ -8,6 +9,8 @@ use api::admin::{
 use broker_coordinator::{Unavailable, retry_while_unavailable};
 use broker_peer::{Encode as _, Json, Question, Service};
 use bytes::Bytes;
+use machine::metadata::feature::Level;
+use machine::metadata::security::Mandate;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
@@ -16,6 +19,8 @@ use crate::state::store_key;
 use crate::{DeadLetters, Error};
 
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(15);
+/// From this level on, every broker checks the mandate of a job.
+const MANDATE_LEVEL: Level = Level(11);
 
 /// Each may be repeated.
 #[derive(Debug, Serialize, Deserialize)]
@@ -29,6 +34,8 @@ pub(crate) enum Call {
     Cancel(LetterStore, String),
     /// Needs level 10.
     AwaitReports(String),
+    /// Needs level 11.
+    StartFor(LetterStore, String, Box<LetterJobSpec>, Arc<Mandate>),
 }
 
 impl Question for Call {
@@ -56,9 +63,14 @@ impl DeadLetters {
         store: LetterStore,
         id: String,
         spec: LetterJobSpec,
+        mandate: Option<Arc<Mandate>>,
     ) -> Result<LetterJob, ErrorBody> {
-        self.ask(&store_key(&store), &Call::Start(store, id, spec.into()))
-            .await
+        let key = store_key(&store);
+        let call = match mandate.filter(|_| self.image().level >= MANDATE_LEVEL) {
+            Some(mandate) => Call::StartFor(store, id, spec.into(), mandate),
+            None => Call::Start(store, id, spec.into()),
+        };
+        self.ask(&key, &call).await
     }
 
     pub async fn cancel_job(&self, store: LetterStore, id: String) -> Result<LetterJob, ErrorBody> {
@@ -105,7 +117,10 @@ impl DeadLetters {
             }
             Call::Search(store, search) => encode(self.search_here(&store, &search).await),
             Call::Jobs(store) => encode(self.jobs_here(&store).await),
-            Call::Start(store, id, spec) => encode(self.start_here(store, id, *spec).await),
+            Call::Start(store, id, spec) => encode(self.start_here(store, id, *spec, None).await),
+            Call::StartFor(store, id, spec, mandate) => {
+                encode(self.start_here(store, id, *spec, Some(mandate)).await)
+            }
             Call::Cancel(store, id) => encode(self.cancel_here(&store, id).await),
             Call::AwaitReports(group) => encode(self.await_reports_here(&group).await),
         }

@@ -14,6 +14,7 @@ use api::admin::{LetterJob, LetterJobState, LetterStore};
 use broker_coordinator::Unavailable;
 use broker_coordinator::runtime::{Machine, Options, Runtime, Step, Ticket, Unreadable};
 use machine::metadata::failure::STATE_TOPIC;
+use machine::metadata::security::Mandate;
 use model::batch::Record;
 use model::batch::txn::Producer;
 use model::{Epoch, TopicId, TopicPartition};
@@ -46,6 +47,9 @@ pub(crate) struct Job {
     /// Of a queue: the letters that the job may have taken beyond its count. Of level 11.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) positions: Vec<u64>,
+    /// The job fails when this no longer holds. Of level 11.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) mandate: Option<Arc<Mandate>>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

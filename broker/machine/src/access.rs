@@ -12,13 +12,15 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
+use serde::{Deserialize, Serialize};
+
 use crate::metadata::user::{Granted, TopicPermission};
 use crate::policy::{self, Source};
 
 /// Names that each pattern remembers its answer to; a full memory is emptied.
 const KNOWN_MAX: usize = 1_024;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Action {
     Configure,
     Write,

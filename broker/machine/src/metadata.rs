@@ -42,6 +42,7 @@ pub mod registry;
 mod restart;
 pub mod restarted;
 pub mod restore;
+pub mod rights;
 pub mod seal;
 pub mod security;
 pub mod shard;
@@ -79,7 +80,11 @@ impl Image {
         self.index = index;
         let changed = topology::moving::changed_broker(&command);
         let (brokers, cordoned) = (self.brokers.clone(), self.cordoned.len());
+        let changes_rights = rights::are_changed_by(self, &command);
         let reply = self.carry_out(command, now_ms);
+        if changes_rights && reply.is_ok() {
+            self.rights = rights::Revision::default();
+        }
         if let (Some(broker), Ok(_)) = (changed, &reply) {
             topology::moving::broker_changed(self, broker);
             self.seals.broker_changed(broker);

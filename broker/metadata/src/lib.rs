@@ -54,6 +54,7 @@ mod producer_ids;
 mod quorum;
 mod registration;
 mod replica;
+mod rights;
 pub mod seal;
 mod shards;
 mod stopping;
@@ -74,6 +75,7 @@ pub use producer_ids::ProducerIds;
 pub use quorum::{Member, QuorumStatus};
 pub use registration::{Registration, Superseded};
 pub use replica::{ImageRebuild, logged_image, stored_image};
+pub use rights::{Judge, MandateGuard};
 pub use term::TermEnd;
 pub use voters::directory_text;
 pub use voters::{VoterChange, VoterKey, VoterRefusal};
@@ -105,6 +107,9 @@ enum Through {
 struct Inner {
     this: BrokerId,
     image: watch::Sender<Arc<Image>>,
+    /// See [`Handle::watch_rights`].
+    rights: watch::Sender<()>,
+    judge: std::sync::OnceLock<Judge>,
     keeper: Keeper,
     submissions: Submissions,
     /// See [`Handle::leadership`].
@@ -144,6 +149,8 @@ impl Handle {
         Self(Arc::new(Inner {
             this,
             image: watch::channel(Arc::new(image)).0,
+            rights: watch::Sender::default(),
+            judge: std::sync::OnceLock::new(),
             keeper: Keeper::Memory(Mutex::new(())),
             submissions: Submissions::new(this),
             asked: leadership::Asked::default(),
@@ -183,8 +190,11 @@ impl Handle {
         };
         let unclean = UncleanElections::default();
         let at_cut = replica::AtCut::default();
+        let rights = watch::Sender::default();
         let group = loop {
-            let replica = Replica::new(image.clone(), unclean.clone()).noting_cuts(at_cut.clone());
+            let replica = Replica::new(image.clone(), unclean.clone())
+                .noting_cuts(at_cut.clone())
+                .signalling_rights(rights.clone());
             match groups
                 .start_metadata_group(members.clone(), bootstrap.clone(), replica)
                 .await
@@ -219,6 +229,8 @@ impl Handle {
             at_cut,
             this: mesh.this_broker(),
             image,
+            rights,
+            judge: std::sync::OnceLock::new(),
             keeper: Keeper::Group {
                 group: Box::new(group.clone()),
                 mesh: mesh.clone(),
@@ -322,7 +334,7 @@ impl Handle {
                 let mut image = Image::clone(&self.0.image.borrow());
                 let index = image.index + 1;
                 let reply = image.apply(command, wall_ms(), index);
-                self.0.image.send_replace(Arc::new(image));
+                rights::publish(&self.0.image, &self.0.rights, image);
                 return Ok(reply);
             }
             Keeper::Group { group, .. } => {

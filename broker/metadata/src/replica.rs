@@ -20,6 +20,7 @@ mod tests;
 pub(super) struct Replica {
     image: Image,
     publish: watch::Sender<Arc<Image>>,
+    rights: watch::Sender<()>,
     unclean: UncleanElections,
     at_cut: AtCut,
 }
@@ -68,6 +69,7 @@ impl Replica {
         Self {
             image: Image::genesis(),
             publish,
+            rights: watch::Sender::default(),
             unclean,
             at_cut: AtCut::default(),
         }
@@ -77,8 +79,12 @@ impl Replica {
         Self { at_cut, ..self }
     }
 
+    pub(super) fn signalling_rights(self, rights: watch::Sender<()>) -> Self {
+        Self { rights, ..self }
+    }
+
     fn publish(&self) {
-        self.publish.send_replace(Arc::new(self.image.clone()));
+        super::rights::publish(&self.publish, &self.rights, self.image.clone());
     }
 }
 

@@ -271,6 +271,11 @@ impl Links {
         }
     }
 
+    /// `None` in a handle without hosts.
+    pub(crate) fn metadata(&self) -> Option<&metadata::Handle> {
+        self.metadata.as_ref()
+    }
+
     /// Follows the metadata; `None` in a handle without hosts.
     pub(crate) fn images(&self) -> Option<watch::Receiver<Arc<Image>>> {
         self.metadata.as_ref().map(metadata::Handle::watch)

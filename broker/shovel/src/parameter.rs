@@ -4,6 +4,7 @@
 //! that JSON cannot express, so no API of any release can have written one.
 
 mod fields;
+mod foreign;
 mod shovel;
 #[cfg(test)]
 mod tests;
@@ -20,6 +21,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::client::Uri;
 pub(crate) use fields::Endpoint;
+pub use foreign::has_password;
 pub(crate) use shovel::{Origin, Shovel};
 pub(crate) use upstream::{Upstream, members};
 
@@ -112,7 +114,7 @@ pub fn shown(component: &str, stored: &Value) -> serde_json::Value {
         Value::Table(table) if COMPONENTS.contains(&component) => {
             json::object(&without_secrets(table.clone()))
         }
-        other => json::of(other),
+        other => json::of(&foreign::without_passwords(other)),
     }
 }
 

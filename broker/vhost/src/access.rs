@@ -4,16 +4,17 @@
 
 mod topics;
 
+use std::collections::BTreeSet;
 use std::sync::{Arc, Weak};
 
 use broker_auth::{Login, Origin, Permissions, Rights};
 use machine::access::Action;
-use machine::metadata::image::{Exchange, ExchangeKind, Vhost};
+use machine::metadata::image::{Destination, Exchange, ExchangeKind, Image, Vhost};
 use machine::metadata::user::Granted;
 use parking_lot::Mutex;
 
 use super::Front;
-use super::topology::Client;
+use super::topology::{BindingRequest, Client};
 use crate::tracking::Which;
 
 /// An action that is refused, in RabbitMQ's words.
@@ -44,6 +45,13 @@ impl<'a> Resource<'a> {
     }
 }
 
+/// The exchange and the key by which the broker has bound a subscription's queue.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Subscribed {
+    pub exchange: String,
+    pub key: String,
+}
+
 /// The rights of one connection, looked up again when the virtual host has changed.
 pub struct Access {
     login: Mutex<Arc<Login>>,
@@ -51,6 +59,8 @@ pub struct Access {
     known: Mutex<Option<Known>>,
     /// In the last other virtual host that owned a topic of this connection.
     elsewhere: Mutex<Option<Known>>,
+    /// The bindings of a shovel or a federation link. Those of any other client are not tied to its rights.
+    bindings: Mutex<BTreeSet<(Subscribed, Destination)>>,
 }
 
 struct Known {
@@ -110,6 +120,7 @@ impl Access {
             login: Mutex::new(Arc::new(login)),
             known: Mutex::new(None),
             elsewhere: Mutex::new(None),
+            bindings: Mutex::default(),
         }
     }
 
@@ -123,6 +134,32 @@ impl Access {
         Arc::make_mut(&mut self.login.lock()).renew(newer);
         *self.known.lock() = None;
         *self.elsewhere.lock() = None;
+    }
+
+    /// Takes the present tags of the stored user.
+    pub(crate) fn review(&self, image: &Image) {
+        let Some(present) = self.login().reviewed(image) else {
+            return;
+        };
+        *self.login.lock() = Arc::new(present);
+        *self.known.lock() = None;
+        *self.elsewhere.lock() = None;
+    }
+
+    /// The connection has made a binding, or has removed it.
+    pub(crate) fn note_binding(&self, request: &BindingRequest, is_bound: bool) {
+        if !self.login.lock().is_of_author() {
+            return;
+        }
+        let source = Subscribed {
+            exchange: request.source.clone(),
+            key: request.routing_key.clone(),
+        };
+        let binding = (source, request.destination.clone());
+        match is_bound {
+            true => self.bindings.lock().insert(binding),
+            false => self.bindings.lock().remove(&binding),
+        };
     }
 
     pub fn may_publish_as(&self, user: &str) -> bool {
@@ -234,6 +271,22 @@ impl Client {
         }
         let what = format!("topic '{routing_key}' in exchange '{name}'");
         Err(self.denied(action, what))
+    }
+
+    /// Whether the user may have a subscription to an exchange.
+    pub fn may_subscribe(&self, to: &Subscribed) -> Result<(), Denied> {
+        let vhost = self.vhost();
+        self.may_in(&vhost, Action::Read, Resource::Exchange(&to.exchange))?;
+        match vhost.exchanges.get(to.exchange.as_str()) {
+            Some(exchange) => self.may_by_topic(&vhost, Action::Read, exchange, &to.key),
+            None => Ok(()),
+        }
+    }
+
+    /// Whether a shovel or a federation link may still take messages from the exchanges that it has bound.
+    pub fn may_keep_bindings(&self) -> Result<(), Denied> {
+        let bindings = self.access.bindings.lock();
+        (bindings.iter()).try_for_each(|(source, _)| self.may_subscribe(source))
     }
 
     fn denied(&self, action: Action, what: String) -> Denied {

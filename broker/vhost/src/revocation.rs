@@ -1,4 +1,4 @@
-//! Takes access away from an open connection: when its user is deleted, a permission or an ACL changes, or its token expires.
+//! Takes access away from an open connection: at a new revision of rights, or when its token expires.
 //!
 //! A broker that is cut off from the metadata quorum would not hear of a revocation. So a connection with TLS or ACLs moves
 //! nothing while the broker's lease is being renewed, and is closed when the renewal fails.
@@ -10,7 +10,7 @@ use tokio::time::Instant;
 use super::Front;
 use super::topology::Client;
 
-/// Subscribes to changes of users, permissions and ACLs. Call it before the login, so that no change is missed.
+/// Subscribes to the revisions of rights. Call it before the login, so that no change is missed.
 pub fn watch_changes(front: &Front) -> watch::Receiver<()> {
     let mut changes = front.security.changes();
     changes.mark_unchanged();
@@ -57,10 +57,25 @@ impl Revocation {
         }
     }
 
-    /// Whether the connection must call [`Self::check`] each time that it wakes.
+    /// Whether the connection must call [`Self::check`] and [`Self::take_change`] now that it has woken.
     #[inline]
     pub fn is_watched(&self) -> bool {
-        self.needs_lease || self.token_expires.is_some()
+        self.needs_lease || self.token_expires.is_some() || self.has_change()
+    }
+
+    /// Whether [`Self::changed`] would have returned. A delivery that has woken the connection must not overtake the review.
+    #[inline]
+    pub fn take_change(&mut self) -> bool {
+        let has_change = self.has_change();
+        if has_change {
+            self.changes.mark_unchanged();
+        }
+        has_change
+    }
+
+    #[inline]
+    fn has_change(&self) -> bool {
+        self.changes.has_changed().unwrap_or(false)
     }
 
     #[inline]
@@ -74,7 +89,7 @@ impl Revocation {
         self.token_expires
     }
 
-    /// Waits until a user, a permission or an ACL has changed. Cancel-safe.
+    /// Waits for a new revision of rights. Cancel-safe.
     pub async fn changed(&mut self) {
         if self.changes.changed().await.is_err() {
             std::future::pending().await
@@ -95,6 +110,7 @@ impl Revocation {
     /// After [`Self::changed`]. The front then forgets its routes, and checks each consumer with `Client::may_consume`.
     pub fn review(&mut self, client: &Client) -> Result<(), Lost> {
         let image = client.front.metadata.image();
+        client.access.review(&image);
         if client.access.login().is_revoked(&image) {
             return self.lose(Lost::UserDeleted(client.user.clone()));
         }

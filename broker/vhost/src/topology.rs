@@ -215,6 +215,7 @@ pub async fn bind(client: &Client, request: BindingRequest) -> Result<(), Error>
         client.may_reach_topic(Operation::Write, &*client.queue(name)?)?;
     }
     arguments::check_binding(&source, &request.arguments)?;
+    client.access.note_binding(&request, true);
     if request.is_met(&client.vhost()) {
         return Ok(());
     }
@@ -239,6 +240,7 @@ pub async fn bind(client: &Client, request: BindingRequest) -> Result<(), Error>
 
 /// Removes a binding; one that is not there, or whose ends are not there, is fine, whoever owns the queue.
 pub async fn unbind(client: &Client, request: BindingRequest) -> Result<(), Error> {
+    client.access.note_binding(&request, false);
     match check_ends(client, &request) {
         Ok(_) => {}
         Err(Error::NoQueue { .. } | Error::NoExchange { .. }) => return Ok(()),

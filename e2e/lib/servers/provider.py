@@ -23,10 +23,10 @@ class Provider:
         # With these it has the certificate `server`, and trusts `client`.
         self.tls_settings = {"ssl.keystore.type": "PEM", "ssl.keystore.location": folder / "server.pem", "ssl.truststore.type": "PEM", "ssl.truststore.location": folder / "ca.crt"}
 
-    def token(self, user: str, *scopes: str, seconds: int = 3600, key: str = "issuer") -> str:
-        """`key` may also be `forger`."""
+    def token(self, user: str, *scopes: str, seconds: int = 3600, key: str = "issuer", **further: object) -> str:
+        """`key` may also be `forger`. `further` are more claims."""
         now = int(time.time())
-        claims = {"sub": user, "iss": "suite", "aud": "brokers", "iat": now, "exp": now + seconds, "scope": " ".join(f"rabbitmq.{one}" for one in scopes)}
+        claims = {"sub": user, "iss": "suite", "aud": "brokers", "iat": now, "exp": now + seconds, "scope": " ".join(f"rabbitmq.{one}" for one in scopes)} | further
         text = b".".join(encoded(json.dumps(part).encode()) for part in ({"alg": "RS256", "kid": "first", "typ": "JWT"}, claims))
         signature = subprocess.check_output(["openssl", "dgst", "-sha256", "-sign", self.folder / f"{key}.key"], input=text)
         return (text + b"." + encoded(signature)).decode()

@@ -7,6 +7,7 @@ from typing import Any
 
 from lib.api import GUEST, Refused
 from lib.cluster import LISTENERS, Broker
+from lib.cluster.security import trusting
 from lib.wait import until
 from lib.wire import amqp10, connect, mqtt, packets, stomp12
 from lib.wire.amqp10 import ATTACH, FALSE, FLOW, SOURCE, TARGET, TRANSFER, TRUE, WINDOW, ZERO, described
@@ -22,7 +23,7 @@ STATES = {"received": 0x23, "accepted": 0x24, "rejected": 0x25, "released": 0x26
 
 def dial(broker: Broker, listener: str, subprotocol: str | None = None) -> tuple[Any, Any]:
     """The socket and its input. With a subprotocol they are those of a WebSocket."""
-    tcp = connect(broker.ports[f"{listener}_WS" if subprotocol else listener])
+    tcp = connect(broker.ports[f"{listener}_WS" if subprotocol else listener], trusting(broker.folder) if broker.access else None)
     if not subprotocol:
         return tcp, tcp.makefile("rb")
     websocket = WebSocket(tcp, subprotocol)
@@ -102,6 +103,22 @@ class Mqtt(mqtt.Client):
         with channel.connection:
             if (found := until("the will or its refusal", lambda: bool(channel.basic_get(queue, True)[0]) or refusals())) is not True:
                 raise self.refuse(NOT_AUTHORIZED if "refused for user" in found[0] or "is deleted" in found[0] else 0x80, found[0])
+
+    def check_delivers(self, topic: str) -> None:
+        """A subscription without a right is silent. A message for the session's queue itself comes in any case."""
+        channel = self.broker.channel()
+        with channel.connection:
+            channel.basic_publish("amq.topic", topic, b"x")
+            channel.basic_publish("", f"mqtt-subscription-{self.client_id}qos1", b"end")
+        if not self.until(b"end"):
+            raise self.refuse(NOT_AUTHORIZED, "the subscription is suspended")
+
+    def check_consumes(self, queue: str) -> None:
+        """A shared subscription without a right has no consumer."""
+        channel = self.broker.channel()
+        with channel.connection:
+            if not channel.queue_declare(queue, passive=True).method.consumer_count:
+                raise self.refuse(NOT_AUTHORIZED, "the subscription is suspended")
 
     def check_expiry(self, seconds: int) -> None:
         """A DISCONNECT has no answer, so the session's queue tells whether it was obeyed. With 0 the queue must be gone."""

@@ -117,6 +117,27 @@ class Wills(Later):
         self.broker.admin("DELETE", "users/ann")
         self.check_refused(client)
 
+    def renewed(self, key):
+        client = self.mqtt(will={"topic": self.topic, "retain": True}, token=provider().token("device", f"write:%2F/amq.topic/{self.topic}"))
+        client.renew(provider().token("device", f"write:%2F/amq.topic/{key}"))
+        client.leave(0x04)
+        return client
+
+    def test_a_renewed_token_keeps_the_will(self):
+        self.check_sent(self.renewed("*"))
+
+    def test_a_renewed_token_without_the_scope_ends_the_will(self):
+        self.renewed("other")
+        # A CONNECT is answered after the wills of its session.
+        self.mqtt(**AS_GUEST)
+        self.assertEqual(self.retained(self.topic), {})
+
+    def test_the_will_of_a_token_has_lost_the_acl_of_its_user(self):
+        self.deny("key", "write", "S")
+        client = self.delayed(self.stream, token=provider().token("ann", f"write:%2F/amq.topic/{self.stream}"))
+        self.deny("topic", "write", "S")
+        self.check_refused(client)
+
     def test_the_will_of_a_token_needs_the_acl_of_a_stream_that_is_bound_later(self):
         client = self.delayed(token=provider().token("device", "write:%2F/amq.topic/*"))
         self.scene.management("POST", f"/api/bindings/%2F/e/amq.topic/q/{self.stream}", {"routing_key": self.topic})

@@ -136,3 +136,22 @@ def test_sessions_wills_and_retained_messages_outlive_a_broker(connect, target, 
 
     returned = patiently(lambda: connect(broker=victim).subscribe(f"{devices[0]}/state"))
     assert returned.message().payload == b"changed meanwhile"
+
+
+@pytest.mark.slow
+def test_shared_and_retained_exchanges_outlive_the_broker_of_their_session(connect, resume, target, topic, name):
+    filter, publisher = f"$share/{name}/{topic}", connect(broker=1)
+    publisher.publish(f"{topic}/state", b"retained", retain=True)
+    first = resume().subscribe(f"{topic}/state").subscribe(filter, 2)
+    publisher.publish(topic, b"shared", 2)
+    sent = [first.expect(PUBLISH) for _ in range(2)]
+    rival = connect(broker=1).subscribe(filter, 2)
+    with target.killed(0):
+        second = patiently(lambda: resume(broker=2))
+        resent = [second.message() for _ in sent]
+        assert [(m.payload, m.id, m.dup) for m in resent] == [(m.payload, m.id, True) for m in sent]
+        second.disconnect()
+        path = f"queues/{target.vhost}/mqtt-share-{name}%2F{topic}"
+        eventually(lambda: target.api("GET", path, broker=1).get("messages") == 0, START_DEADLINE_S)
+        rival.publish(topic, b"end", 2)
+        assert rival.until(b"end") == []

@@ -149,6 +149,16 @@ def test_a_subscriber_that_does_not_read_delays_only_itself(connect, topic, qos)
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("expiry", [0, 300], ids=["clean", "lasting"])
+def test_a_small_message_does_not_push_out_a_large_one_at_qos_0(connect, topic, expiry):
+    subscriber, publisher = connect(session_expiry=expiry).subscribe(f"{topic}/#", 0), connect()
+    for _ in range(10):
+        publisher.send(packets.publish(5, f"{topic}/devices", bytes(1_100_000), 1, 1, retain=True) + packets.publish(5, f"{topic}/groups", b"[]", 1, 2, retain=True))
+        assert [len(message.payload) for message in subscriber.until(b"[]")] == [1_100_000]
+        assert [publisher.expect(PUBACK).id for _ in range(2)] == [1, 2]
+
+
+@pytest.mark.slow
 @pytest.mark.only("millrace")
 def test_a_slow_subscriber_with_qos_0_loses_its_oldest_messages(connect, topic):
     slow, witness, publisher = connect().subscribe(topic, 0), connect().subscribe(topic, 0), connect()

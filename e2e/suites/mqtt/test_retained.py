@@ -4,6 +4,7 @@ import time
 
 import pytest
 from lib.wire.mqtt import NO_RETAINED, RETAIN_AS_PUBLISHED, RETAINED_IF_NEW
+from lib.wire.packets import PUBCOMP, PUBLISH, PUBREL
 
 
 @pytest.fixture
@@ -98,6 +99,39 @@ def test_a_resumed_session_gets_no_retained_message_again(connect, resume, topic
     second = resume()
     publisher.publish(topic, b"end")
     assert second.until(b"end") == []
+
+
+@pytest.mark.only("millrace", "mosquitto")
+@pytest.mark.parametrize("qos", [1, 2])
+def test_a_resumed_session_gets_the_retained_messages_that_it_has_not_acknowledged(connect, resume, topic, qos):
+    publisher, topics = connect(), [f"{topic}/{n}" for n in range(5)]
+    for one in topics:
+        publisher.publish(one, qos=qos, retain=True)
+    first = resume(receive_maximum=2).subscribe(f"{topic}/+", qos)
+    sent = [first.expect(PUBLISH) for _ in range(2)]
+    first.drop()
+    second = resume(broker=1)
+    resent = [second.message() for _ in topics]
+    assert [(m.topic, m.id, m.dup, m.retain) for m in resent[:2]] == [(m.topic, m.id, True, True) for m in sent]
+    assert sorted(message.topic for message in resent) == topics
+    second.disconnect()
+    publisher.publish(f"{topic}/last", b"end")
+    assert resume().until(b"end") == []
+
+
+@pytest.mark.only("millrace")
+def test_a_replaced_retained_message_is_released_and_not_resent(connect, resume, topic):
+    publisher = connect()
+    publisher.publish(topic, b"old", 2, retain=True)
+    first = resume().subscribe(topic, 2)
+    sent = first.expect(PUBLISH)
+    first.disconnect()
+    publisher.publish(topic, b"new", 2, retain=True)
+    second = resume()
+    released = second.expect(PUBLISH, PUBREL)
+    assert (released.kind, released.id) == (PUBREL, sent.id)
+    second.answer(PUBCOMP, sent.id)
+    assert second.payloads(1) == [b"new"]
 
 
 @pytest.mark.slow

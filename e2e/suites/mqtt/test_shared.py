@@ -89,3 +89,24 @@ def test_another_member_gets_what_a_lost_member_has_not_acknowledged(connect, to
     heir = connect().subscribe(f"$share/{name}/{topic}")
     lost.drop()
     assert heir.message().payload == b"x"
+
+
+@pytest.mark.only("millrace", "mosquitto")
+@pytest.mark.parametrize("has_rival", [True, False])
+def test_a_lasting_member_completes_its_exchange_of_qos_2(connect, resume, topic, name, has_rival):
+    filter, publisher = f"$share/{name}/{topic}", connect()
+    first = resume().subscribe(filter, 2, subscription_ids=[4])
+    publisher.publish(topic, b"once", 2, content_type="text/plain")
+    sent = first.expect(PUBLISH)
+    rival = connect(broker=1).subscribe(filter, 2) if has_rival else None
+    first.drop()
+    second = resume(broker=2)
+    resent = second.message()
+    assert (resent.payload, resent.id, resent.dup) == (b"once", sent.id, True)
+    assert resent.properties["content_type"] == "text/plain"
+    if rival:
+        assert second.unsubscribe(filter) == [0]
+    publisher.publish(topic, b"end", 2)
+    assert (rival or second).until(b"end") == []
+    second.ping()
+    assert second.unread == []

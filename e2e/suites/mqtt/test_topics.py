@@ -133,3 +133,20 @@ def test_a_topic_of_255_bytes_passes(connect, topic):
     subscriber = connect().subscribe(longest)
     connect().publish(longest)
     assert subscriber.message().topic == longest
+
+
+@pytest.mark.slow
+def test_a_hub_subscribes_to_1500_topics(connect, topic, name, way):
+    qos, expiry = way
+    hub, topics = connect(name, session_expiry=expiry), [f"{topic}/{n}/state" for n in range(1500)]
+    for at in range(0, len(topics), 500):
+        assert hub.try_subscribe([(one, qos) for one in topics[at : at + 500]]) == [qos] * 500
+    if expiry:
+        hub.disconnect()
+        hub = connect(name, clean=False, session_expiry=expiry)
+    assert hub.unsubscribe(*topics[:750], topics[0]) == [0] * 750 + [0x11]
+    publisher = connect()
+    for one in topics[0], topics[749], topics[750], topics[-1]:
+        publisher.publish(one)
+    assert [hub.message().topic for _ in range(2)] == [topics[750], topics[-1]]
+    hub.disconnect(session_expiry=0)

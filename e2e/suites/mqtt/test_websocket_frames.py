@@ -15,11 +15,11 @@ MASK = b"\x01\x02\x03\x04"
 
 
 class WebSocket:
-    def __init__(self, target, subprotocol="mqtt"):
+    def __init__(self, target, subprotocol="mqtt", path="/ws"):
         self.socket = socket.create_connection((HOST, target.port("mqtt-ws")), DEADLINE_S)
         self.input = self.socket.makefile("rb")
         # The key is the example of RFC 6455.
-        lines = ["GET /ws HTTP/1.1", f"Host: {HOST}", "Upgrade: websocket", "Connection: Upgrade", "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ=="]
+        lines = [f"GET {path} HTTP/1.1", f"Host: {HOST}", "Upgrade: websocket", "Connection: Upgrade", "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ=="]
         self.socket.sendall("\r\n".join([*lines, "Sec-WebSocket-Version: 13", f"Sec-WebSocket-Protocol: {subprotocol}", "", ""]).encode())
         self.status, self.headers = int(self.input.readline().split()[1]), {}
         while line := self.input.readline().decode().strip():
@@ -57,6 +57,10 @@ def test_the_upgrade_chooses_mqtt(target):
     client = WebSocket(target, "other, mqtt")
     assert (client.status, client.headers["sec-websocket-protocol"]) == (101, "mqtt")
     assert client.headers["sec-websocket-accept"] == "s3pPLMBiTxaQ9kYGzzhZRbK+xOo="
+
+
+def test_the_path_may_end_with_a_slash(target):
+    assert WebSocket(target, path="/ws/").status == 101
 
 
 def test_another_subprotocol_is_refused(target):

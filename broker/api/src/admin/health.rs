@@ -29,6 +29,9 @@ pub struct Health {
     /// The protections that the cluster's feature level lacks. This is no fault.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub level_warning: Option<String>,
+    /// Topic-fed queues that no loss of a right stops, because they were declared below level 11. This is no fault.
+    #[serde(default)]
+    pub queues_without_declarer: Named<QueueName>,
 }
 
 /// A count, and the first [`NAMES_MAX`](super::NAMES_MAX) of what it counts.

@@ -74,6 +74,9 @@ pub struct Queue {
     /// Offsets of its source topic that the queue never got. Absent while there are none, and below level 11.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub skipped_records: Option<u64>,
+    /// Why its source topic does not feed the queue: the declarer has lost a right.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub feed_denial: Option<String>,
 }
 
 /// With the value `classic`, this argument marks a quorum queue that clients may declare as a classic one.

@@ -3,8 +3,9 @@
 //! The value of a `{CLAIM}` is always literal text. A user who is named `*` therefore gets no wildcard.
 
 use std::borrow::Cow;
+use std::fmt;
 
-use percent_encoding::percent_decode_str;
+use percent_encoding::{NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 
 /// Names have at most 255 bytes, so a longer pattern matches nothing.
 const PATTERN_BYTES_MAX: usize = 1_024;
@@ -63,7 +64,27 @@ impl Scope {
     }
 }
 
+/// With the values of its claims, so [`Scope::parse`] needs no token to read it again.
+impl fmt::Display for Scope {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let action = match self.action {
+            Action::Configure => "configure",
+            Action::Write => "write",
+            Action::Read => "read",
+        };
+        let patterns = [&self.vhost, &self.name].into_iter();
+        let texts = Vec::from_iter(patterns.chain(&self.routing_key).map(Pattern::text));
+        write!(f, "{action}:{}", texts.join("/"))
+    }
+}
+
 impl Pattern {
+    fn text(&self) -> String {
+        let encoded = |text: &String| utf8_percent_encode(text, NON_ALPHANUMERIC).to_string();
+        let piece = |texts: &Vec<String>| Vec::from_iter(texts.iter().map(encoded)).join("{vhost}");
+        Vec::from_iter(self.0.iter().map(piece)).join("*")
+    }
+
     fn parse<'a>(text: &str, claim: impl Fn(&str) -> Option<&'a str>) -> Option<Self> {
         let decoded = |text| percent_decode_str(text).decode_utf8().ok();
         let (mut pieces, mut bytes) = (Vec::new(), text.len());
@@ -142,6 +163,13 @@ mod tests {
         ] {
             let found = parse(scope).unwrap().allows(vhost, Action::Read, name);
             assert_eq!(found, is_allowed, "{scope} for {name} in {vhost}");
+            let stored = parse(scope).unwrap().to_string();
+            let found = Scope::parse(&stored, |_| None).unwrap();
+            assert_eq!(
+                found.allows(vhost, Action::Read, name),
+                is_allowed,
+                "{stored}"
+            );
         }
     }
 

@@ -1,49 +1,17 @@
 //! The user in whose name the broker acts long after a request, as a shovel's local end does.
 
 use machine::metadata::image::Image;
-use serde::{Deserialize, Serialize};
+use machine::metadata::security::{Author, AuthorAccount as Account};
 
 use super::Security;
 use crate::login::ADMINISTRATOR;
 use crate::{Login, Origin, Proof};
 
-/// Names a user, and holds none of its rights. They are looked up at each login.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Author {
-    pub name: String,
-    account: Account,
-    /// An import of definitions needs no permission in the virtual hosts that it creates.
-    is_importer: bool,
-    /// Whether ACLs held on the listener of the request.
-    pub checks_acls: bool,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-enum Account {
-    /// `created_at` tells the user from a later one of the same name.
-    Stored {
-        created_at: Option<u64>,
-    },
-    UsersFile,
-    /// A certificate, a token or a listener's JAAS entry. Only the permissions of its name count.
-    Named,
-    /// The broker itself, which reads its definitions file.
-    Broker,
-}
-
-impl Author {
-    pub fn broker(name: &str) -> Self {
-        Self {
-            name: name.to_owned(),
-            account: Account::Broker,
-            is_importer: true,
-            checks_acls: false,
-        }
-    }
-}
-
 impl Security {
     pub fn author(&self, origin: &Origin, login: &Login) -> Author {
+        if let Some(author) = &login.author {
+            return Author::clone(author);
+        }
         let account = if login.is_stored() {
             let created_at = self.image().security.created_at.get(&*login.name).copied();
             Account::Stored { created_at }
@@ -74,9 +42,13 @@ impl Security {
     /// # Errors
     /// The user is gone, or an importer is no administrator any more. The text says so.
     pub async fn log_in_as(&self, author: &Author) -> Result<Login, String> {
-        let (name, file, image) = (&*author.name, self.logins().users().await, self.image());
+        let file = match author.account {
+            Account::UsersFile => self.logins().users().await.entries(),
+            _ => Vec::new(),
+        };
+        let (name, image) = (&*author.name, self.image());
         let present = Login::of(&image, name, Proof::Password);
-        let is_in_file = || file.entries().iter().any(|(user, _)| user == name);
+        let is_in_file = || file.iter().any(|(user, _)| user == name);
         let created_now = image.security.created_at.get(name).copied();
         let login = match author.account {
             // A restore forgets when users were created.
@@ -93,17 +65,14 @@ impl Security {
             Account::Broker => Login::trusted(name),
             _ => return Err(format!("its author '{name}' is deleted")),
         };
-        let mut login = match author.is_importer {
+        let login = match author.is_importer {
             true if !login.has_tag(ADMINISTRATOR) => {
                 return Err(format!("its author '{name}' is no administrator any more"));
             }
             true => login.into_trusted(),
             false => login,
         };
-        if login.has_tag(ADMINISTRATOR) {
-            login.tags.push("impersonator".into());
-        }
-        Ok(login)
+        Ok(login.acting_for(Some(author.clone().into())))
     }
 }
 

@@ -29,6 +29,7 @@ fn job(id: &str, action: LetterAction) -> Box<Job> {
         topic: None,
         reserved: None,
         positions: Vec::new(),
+        mandate: None,
         left: vec![(0, 3..9)],
         transfer: Transfer::default(),
     })

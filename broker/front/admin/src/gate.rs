@@ -1,4 +1,6 @@
 //! Lets a request through if its listener asks for no login, or if its user has the role. Writes the audit log.
+//!
+//! A request that changes something gets a [`Mandate`], for a flow that it may start.
 
 use std::sync::Arc;
 
@@ -9,9 +11,10 @@ use axum::http::header;
 use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
 use broker_auth::audit::Event;
-use broker_auth::{AdminPlaintext, Listener, Origin, Unauthenticated};
+use broker_auth::{AdminPlaintext, Listener, Login, Origin, Unauthenticated};
 use broker_config::listener::Protocol;
 use broker_net::http::Client;
+use machine::metadata::security::{Mandate, Need};
 
 use super::Opening;
 use super::error::Failure;
@@ -30,7 +33,7 @@ pub(super) async fn check(
     State(opening): State<Opening>,
     Extension(listener): Extension<Arc<Listener>>,
     Extension(client): Extension<Client>,
-    request: Request,
+    mut request: Request,
     next: Next,
 ) -> Response {
     let (method, uri) = (request.method().clone(), request.uri().clone());
@@ -43,7 +46,7 @@ pub(super) async fn check(
         address: client.address,
     };
     let authorization = request.headers().get(header::AUTHORIZATION).cloned();
-    let (user, role) = match identify(
+    let (user, role, login) = match identify(
         &opening,
         &origin,
         &client,
@@ -72,6 +75,13 @@ pub(super) async fn check(
     if method.is_safe() {
         return next.run(request).await;
     }
+    let mandate = match (opening.security(), &login) {
+        (Some(security), Some(login)) => {
+            security.mandate(&origin, login, vec![Need::Tag(needed.tags())])
+        }
+        _ => Arc::new(Mandate::of_broker(&user)),
+    };
+    request.extensions_mut().insert(mandate);
     let audited = opening
         .security()
         .map(|security| security.begin_change(&origin, &user, operation, resource));
@@ -98,20 +108,25 @@ pub(super) async fn check(
     response
 }
 
+/// The login is `None` if the client is no user.
 async fn identify(
     opening: &Opening,
     origin: &Origin,
     client: &Client,
     authorization: Option<&[u8]>,
-) -> Result<(String, Role), Response> {
+) -> Result<(String, Role, Option<Login>), Response> {
     if let Some(role) = opening.listeners().role_of(client) {
-        return Ok((format!("millrace:{}", role.name()), Role::Administrator));
+        return Ok((
+            format!("millrace:{}", role.name()),
+            Role::Administrator,
+            None,
+        ));
     }
     let protocol = origin.listener.protocol;
     if protocol == Protocol::Plaintext
         || (protocol.has_tls() && opening.plaintext() == AdminPlaintext::All)
     {
-        return Ok((ANONYMOUS.to_owned(), Role::Administrator));
+        return Ok((ANONYMOUS.to_owned(), Role::Administrator, None));
     }
     if protocol.has_tls() && !client.is_tls {
         return Err(unauthenticated(
@@ -125,7 +140,7 @@ async fn identify(
         return Err(Failure::from(broker_metadata::Unavailable).into_response());
     }
     match security.log_in_by_http(origin, client, authorization).await {
-        Ok(login) => Ok((login.name.clone(), Role::of(&login))),
+        Ok(login) => Ok((login.name.clone(), Role::of(&login), Some(login))),
         Err(Unauthenticated::Refused(_)) => Err(unauthenticated("the login was refused")),
         Err(Unauthenticated::NoCredential) => Err(unauthenticated(
             "this request needs a login: a user with a password, a token or a client certificate",

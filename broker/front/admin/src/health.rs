@@ -9,6 +9,7 @@ use axum::extract::State;
 use broker_config::Config;
 use broker_metadata as metadata;
 use machine::metadata::image::{Image, Queue, QueueKind};
+use machine::metadata::topology::feed;
 use machine::placement::zones::{Rules, is_crowded};
 use model::BrokerId;
 use prometheus_client::collector::Collector;
@@ -70,6 +71,9 @@ fn health(config: &Config, image: &Image) -> Health {
             vhost: queue.vhost.to_string(),
             name: queue.name.to_string(),
         };
+        if feed::lacks_declarer(image, queue) {
+            health.queues_without_declarer.add(name);
+        }
         match members_up(image, queue) {
             Some((up, all)) if up * 2 <= all => health.queues_unavailable.add(name),
             Some((up, all)) if up < all => health.queues_degraded.add(name),

@@ -1,14 +1,17 @@
 //! `/v1/dead-letters`.
 
+use std::sync::Arc;
+
 use api::admin::{
     DeadLetterCount, DeadLetterQueue, DeadLetterTopic, LetterJob, LetterJobSpec, LetterPage,
     LetterSearch, LetterStore,
 };
-use axum::Json;
 use axum::extract::{Path, State};
+use axum::{Extension, Json};
 use broker_dead_letters::has_dead_letters;
 use broker_stats::letters::dead_letter_queues;
 use futures::stream::{self, StreamExt as _};
+use machine::metadata::security::Mandate;
 use serde::Deserialize;
 
 use super::Api;
@@ -104,11 +107,13 @@ pub(super) async fn start(
     State(api): State<Api>,
     Path((name, id)): Path<(String, String)>,
     Params(within): Params<Within>,
+    mandate: Option<Extension<Arc<Mandate>>>,
     Body(spec): Body<LetterJobSpec>,
 ) -> Result<Json<LetterJob>, Failure> {
+    let mandate = mandate.map(|Extension(mandate)| mandate);
     api.parts
         .dead_letters
-        .start_job(store(&api, name, within)?, id, spec)
+        .start_job(store(&api, name, within)?, id, spec, mandate)
         .await
         .map(Json)
         .map_err(Failure)

@@ -8,9 +8,9 @@ use api::admin::{
     ErrorCode, Outcome, Put, Queue, QueueKind, QueueOverrides, QueueSpec, Rewind, RewindFrom,
     Salvaged,
 };
-use axum::Json;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
+use axum::{Extension, Json};
 use broker_queue::arguments::{Invalid, are_stored, check_overrides, check_queue, stream_command};
 use broker_queue::conditional::{DeletionError, Unmet};
 use broker_queue::stream::{Defaults, Start};
@@ -19,6 +19,8 @@ use futures::future::join_all;
 use machine::metadata::command::{Command, Reply};
 use machine::metadata::image::{self, Image, Vhost};
 use machine::metadata::seal::Conditions;
+use machine::metadata::security::Mandate;
+use machine::metadata::topology::feed;
 use machine::value::{Table, Value};
 use model::BrokerId;
 use serde::Deserialize;
@@ -108,10 +110,18 @@ fn invalid(invalid: Invalid) -> Failure {
 pub(super) async fn put(
     State(api): State<Api>,
     Path((vhost, name)): Path<(String, String)>,
+    mandate: Option<Extension<Arc<Mandate>>>,
     Body(spec): Body<QueueSpec>,
 ) -> Result<Json<Put<Queue>>, Failure> {
     let (home, defaults) = (api.parts.config.node_id, api.parts.stream_defaults);
-    let command = declaration(home, defaults, &api.image(), &vhost, &name, &spec)?;
+    let mut command = declaration(home, defaults, &api.image(), &vhost, &name, &spec)?;
+    if let Some(Extension(mandate)) = mandate {
+        let takes_over = match find(&api, &vhost, &name).ok().map(|(_, queue)| queue) {
+            Some(queue) => api.parts.metadata.feed_denial(&queue).await.is_some(),
+            None => false,
+        };
+        command = feed::with_mandate(&api.image(), command, takes_over, |_| mandate);
+    }
     let reply = api.submit(command).await?;
     let outcome = declared(&reply);
     let (image, queue) = find(&api, &vhost, &name)?;
@@ -295,6 +305,7 @@ async fn shown_with_leaders(
 async fn shown(api: &Api, image: &Image, queue: &Arc<image::Queue>) -> Queue {
     let failure = tokio::time::timeout(STATS_TIMEOUT, api.parts.queues.conversion_failure(queue));
     let (stats, failure) = tokio::join!(stats(api, queue), failure);
+    let feed_denial = api.parts.metadata.feed_denial(queue).await;
     let (kind, members) = match queue.kind {
         image::QueueKind::Classic { home } => (QueueKind::Classic, vec![home.0]),
         image::QueueKind::Quorum { shard } => {
@@ -344,5 +355,6 @@ async fn shown(api: &Api, image: &Image, queue: &Arc<image::Queue>) -> Queue {
         consumers: stats.map(|s| s.consumers),
         held: stats.map(|s| s.held_letters),
         skipped_records: stats.map(|s| s.skipped_records).filter(|count| *count > 0),
+        feed_denial,
     }
 }

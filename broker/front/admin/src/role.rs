@@ -30,6 +30,13 @@ impl Role {
         }
     }
 
+    /// The tags that give this role.
+    pub(super) fn tags(self) -> Vec<String> {
+        let roles = [Self::Monitoring, Self::Editor, Self::Administrator].into_iter();
+        let including = roles.filter(|role| *role >= self);
+        including.map(|role| role.tag().to_owned()).collect()
+    }
+
     /// A path that is not listed needs an administrator, so a new route is closed until it gets a line. Paths that show or
     /// move messages need one too, because no ACL is asked here.
     pub(super) fn needed(method: &Method, path: &str) -> Self {

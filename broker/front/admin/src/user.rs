@@ -11,7 +11,6 @@ use broker_auth::password;
 use broker_runtime::clock::wall_ms;
 use machine::metadata::command::Command;
 use machine::metadata::security::{Account, Request};
-use machine::metadata::user as stored;
 
 use super::Api;
 use super::error::{Body, Failure};
@@ -102,12 +101,7 @@ pub(super) async fn delete(
         .account(&name)
         .ok_or_else(|| Failure::not_found("user", &name))?;
     let of_file = api.parts.security.logins().users().await.entries();
-    // Without a record, the user of the file that has this name could log in again.
-    let request = if of_file.iter().any(|(known, _)| *known == name) {
-        Request::PutAccount(Box::new(Account::bare(stored::User::deleted(&name))))
-    } else {
-        Request::DeleteAccount { user: name }
-    };
+    let request = Request::user_deletion(&name, of_file.iter().any(|(known, _)| *known == name));
     api.submit(Command::Security(request)).await?;
     Ok(StatusCode::NO_CONTENT)
 }

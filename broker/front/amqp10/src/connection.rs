@@ -168,6 +168,9 @@ impl Connection {
         let woken = self.wait(events, stop, has_capacity).await;
         if self.revocation.is_watched() {
             self.revocation.check(&self.cx.client).await?;
+            if self.revocation.take_change() {
+                self.review_access()?;
+            }
         }
         match woken {
             Woken::Readable(ready) => {

@@ -89,7 +89,7 @@ pub(crate) enum Source {
     Queue(Subscription),
     /// The registration lasts as long as the link.
     DirectReplies {
-        _registration: Registration,
+        registration: Registration,
     },
     Management,
 }
@@ -110,6 +110,8 @@ pub(crate) struct Subscription {
     /// The broker's `attach`, until the queue is known to have the consumer.
     pub answer: Option<BytesMut>,
     pub arguments: Table,
+    /// Set if the link's source is an exchange.
+    pub bound: Option<Box<broker_vhost::access::Subscribed>>,
 }
 
 impl Incoming {

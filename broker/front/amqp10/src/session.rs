@@ -32,7 +32,7 @@ use outbox::Outbox;
 
 use crate::context::Context;
 use crate::fault::Fault;
-use crate::link::{Link, Role};
+use crate::link::{Link, Role, Source};
 
 pub(crate) struct Session {
     channel: u16,
@@ -197,11 +197,20 @@ impl Session {
             self.links
                 .values()
                 .try_for_each(|link| match (&link.role, link.subscription()) {
-                    (_, Some((_, subscription))) => client.may_consume(&subscription.queue),
+                    (_, Some((_, subscription))) => {
+                        client.may_consume(&subscription.queue)?;
+                        (subscription.bound.iter()).try_for_each(|to| client.may_subscribe(to))
+                    }
                     (Role::Incoming(link), _) => (link.target.exchange()).map_or(Ok(()), |name| {
                         client.may(Action::Write, Resource::Exchange(name))
                     }),
-                    (Role::Outgoing(_), None) => Ok(()),
+                    (Role::Outgoing(link), None) => match &link.source {
+                        Source::DirectReplies { registration } => client.may(
+                            Action::Read,
+                            Resource::Queue(&registration.token.to_string()),
+                        ),
+                        _ => Ok(()),
+                    },
                 });
         checked.map_err(|denied| Condition::UnauthorizedAccess.because(denied))
     }

@@ -9,7 +9,7 @@ use amqp10_wire::Value;
 use amqp10_wire::address::{Address, Legacy, MANAGEMENT};
 use amqp10_wire::performative::{Attach, STATES, SettleMode, Source, Terminus};
 use broker_queue::Caller;
-use broker_vhost::access::Resource;
+use broker_vhost::access::{Resource, Subscribed};
 use broker_vhost::direct_reply::Token;
 use broker_vhost::publish;
 use broker_vhost::topology::{self, BindingRequest, Client};
@@ -27,8 +27,8 @@ const NAMES_BYTES_MAX: usize = 150;
 
 pub(crate) enum Node {
     Target(Target),
-    /// The queue of a source.
-    Source(String),
+    /// The queue of a source, and its binding if the source is an exchange.
+    Source(String, Option<Box<Subscribed>>),
     Temporary(Arc<Queue>),
     DirectReplies,
     Management,
@@ -59,9 +59,7 @@ impl Resolver {
                 Condition::InvalidField,
                 "Link property 'paired' is not set to boolean value 'true'",
             )),
-            Some(address) if attach.is_receiver => {
-                self.source(address, &terminus).await.map(Node::Source)
-            }
+            Some(address) if attach.is_receiver => self.source(address, &terminus).await,
             Some(address) => self.target(address, &terminus).await.map(Node::Target),
             None if attach.is_receiver => Err(refused("a source needs the address /queues/QUEUE")),
             None => Ok(Node::Target(Target::Anonymous)),
@@ -103,16 +101,16 @@ impl Resolver {
         }
     }
 
-    async fn source(&self, address: &str, terminus: &Terminus<'_>) -> Result<String, Fault> {
+    async fn source(&self, address: &str, terminus: &Terminus<'_>) -> Result<Node, Fault> {
         if Address::is_version_2(address) {
             return match Address::parse(address) {
-                Some(Address::Queue(name)) => Ok(name.into_owned()),
+                Some(Address::Queue(name)) => Ok(Node::Source(name.into_owned(), None)),
                 _ => Err(bad_address(address)),
             };
         }
         match self.legacy(address)? {
-            Legacy::Queue(name) => Ok(name),
-            Legacy::NewQueue(name) => self.declare(&name, terminus).await,
+            Legacy::Queue(name) => Ok(Node::Source(name, None)),
+            Legacy::NewQueue(name) => Ok(Node::Source(self.declare(&name, terminus).await?, None)),
             Legacy::Exchange {
                 name,
                 key: Some(key),
@@ -121,14 +119,18 @@ impl Resolver {
                 self.find_exchange(&name)?;
                 let queue = self.declare("", terminus).await?;
                 let binding = BindingRequest {
-                    source: name,
+                    source: name.clone(),
                     destination: Destination::Queue(queue.as_str().into()),
-                    routing_key: key,
+                    routing_key: key.clone(),
                     arguments: machine::value::Table::new(),
                 };
                 topology::bind(&self.client, binding).await?;
                 self.client.front.metadata.await_others().await;
-                Ok(queue)
+                let exchange = name;
+                Ok(Node::Source(
+                    queue,
+                    Some(Box::new(Subscribed { exchange, key })),
+                ))
             }
             Legacy::Exchange { .. } => Err(bad_address(address)),
         }

@@ -14,6 +14,7 @@ use machine::access::Action;
 use machine::access::acl::Operation;
 use machine::metadata::image::Image;
 use machine::metadata::registry::name::topic_of;
+use machine::metadata::security::Need;
 
 use crate::object::{Kind, Object};
 use crate::problem::{Problem, Result};
@@ -32,6 +33,8 @@ pub(crate) struct Access {
     permissions: Permissions,
     /// By virtual host.
     rights: RefCell<BTreeMap<Arc<str>, Rights>>,
+    /// What the request has needed so far.
+    needs: RefCell<Vec<Need>>,
 }
 
 impl Role {
@@ -52,7 +55,34 @@ impl Access {
             login,
             permissions,
             rights: RefCell::default(),
+            needs: RefCell::default(),
         }
+    }
+
+    /// The rights of a session, and all that [`Self::check`] has passed. A job that the request starts goes on needing them.
+    pub(crate) fn needs(&self) -> Vec<Need> {
+        let roles = [
+            Role::Management,
+            Role::PolicyMaker,
+            Role::Monitoring,
+            Role::Administrator,
+        ];
+        let mut needs = vec![Need::Tag(roles.map(|role| role.tag().to_owned()).into())];
+        needs.extend_from_slice(&self.needs.borrow());
+        needs
+    }
+
+    /// Whether the user may write to every queue of the virtual host. It counts as a check.
+    pub(crate) fn writes_every_queue(&self, vhost: &str) -> bool {
+        let Some(found) = self.image.vhosts.get(vhost) else {
+            return false;
+        };
+        self.needs.borrow_mut().push(Need::EveryQueue {
+            action: Action::Write,
+            vhost: vhost.to_owned(),
+        });
+        let mut names = found.queues.keys();
+        names.all(|name| self.may(Operation::Write, Object::queue(vhost, name)))
     }
 
     /// Every user with a session has [`Role::Management`].
@@ -102,6 +132,7 @@ impl Access {
 
     pub(crate) fn check(&self, operation: Operation, object: Object<'_>) -> Result<()> {
         let Some(object) = self.denied(operation, object) else {
+            self.note_need(operation, object);
             return Ok(());
         };
         let vhost = match object.kind {
@@ -136,6 +167,11 @@ impl Access {
         if !is_allowed {
             return Some(object);
         }
+        self.denied(operation, self.topic_reached(operation, object)?)
+    }
+
+    /// The topic behind a queue, if it needs a right of its own.
+    fn topic_reached(&self, operation: Operation, object: Object<'_>) -> Option<Object<'_>> {
         if object.kind != Kind::Queue {
             return None;
         }
@@ -145,8 +181,36 @@ impl Access {
             .get(object.vhost)?
             .queues
             .get(object.name)?;
-        let topic = topics::reached(&self.image, &self.permissions, operation, queue)?;
-        self.denied(operation, Object::topic(topic))
+        topics::reached(&self.image, &self.permissions, operation, queue).map(Object::topic)
+    }
+
+    fn note_need(&self, operation: Operation, object: Object<'_>) {
+        let Some(action) = action(operation) else {
+            return;
+        };
+        let need = match object.kind {
+            Kind::Queue | Kind::Exchange => Need::Permission {
+                action,
+                vhost: object.vhost.to_owned(),
+                name: object.label().to_owned(),
+            },
+            _ if self.is(Role::Administrator) => {
+                Need::Tag(vec![Role::Administrator.tag().to_owned()])
+            }
+            Kind::Topic => Need::Topic {
+                operation,
+                topic: object.name.to_owned(),
+                vhost: DEFAULT_VHOST.to_owned(),
+            },
+            Kind::Group => Need::Group {
+                operation,
+                group: object.name.to_owned(),
+            },
+        };
+        self.needs.borrow_mut().push(need);
+        if let Some(topic) = self.topic_reached(operation, object) {
+            self.note_need(operation, topic);
+        }
     }
 
     fn allows_in_kafka(&self, operation: Operation, object: Object<'_>) -> bool {

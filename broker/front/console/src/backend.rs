@@ -154,7 +154,12 @@ impl Visit {
             Api::Management => parts.management.clone(),
             Api::Registry => parts.registry.clone(),
         };
-        let request = Request::builder()
+        let mut request = Request::builder();
+        if method == Method::PUT {
+            let (user, needs) = (&self.user, self.access.needs());
+            request = request.extension(parts.security.mandate(&user.origin, &user.login, needs));
+        }
+        let request = request
             .method(method)
             .uri(path.uri())
             .header(header::CONTENT_TYPE, "application/json")

@@ -32,6 +32,8 @@ pub(crate) struct Session {
 pub(crate) enum Ended {
     #[error("the user or its credential was deleted")]
     Revoked,
+    #[error("the user has lost a tag")]
+    LostTag,
     #[error("this broker is cut off from the metadata quorum, and would not learn of a revocation")]
     CutOff,
 }
@@ -95,6 +97,9 @@ impl Session {
         let image = front.metadata.image();
         if self.login.is_revoked(&image) || self.login.has_lost_password(&image) {
             return Err(Ended::Revoked);
+        }
+        if self.login.has_lost_tag(&image) {
+            return Err(Ended::LostTag);
         }
         Ok(())
     }

@@ -1,5 +1,5 @@
 //! `/api/parameters` and `/api/global-parameters`: kept as they come, for the tools that read them back. Those of
-//! shovels and federation are checked, and stored without their passwords.
+//! shovels and federation are checked, and stored without their passwords. Any other of a virtual host may have no password.
 
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
@@ -8,7 +8,7 @@ use axum::{Json, Router};
 use broker_auth::Author;
 use broker_queue_store::values::json;
 use broker_shovel::Refused;
-use broker_shovel::parameter::{COMPONENTS, shown};
+use broker_shovel::parameter::{COMPONENTS, has_password, shown};
 use machine::metadata::command::Command;
 use machine::metadata::image::{Image, Vhost};
 use machine::value;
@@ -117,6 +117,12 @@ pub(super) async fn set_in(
             Refused::Invalid(why) => Failure::validation_failed(&why),
             Refused::Unavailable(why) => Failure::unavailable(why),
         })?;
+    } else if has_password(&value) {
+        // RabbitMQ refuses every unknown component, with the first clause.
+        return Err(Failure::validation_failed(&format!(
+            "component {component} not found, so its password would be stored in plain text; use one of {}",
+            COMPONENTS.join(", ")
+        )));
     }
     set(api, Some(vhost), component, name, value).await
 }

@@ -265,7 +265,11 @@ async fn remove(api: &Api, name: String) -> Result<(), Failure> {
     if find(api, &name).await.is_none() {
         return Err(Failure::not_found());
     }
-    if of_file(api).await.contains_key(name.as_str()) {
+    let is_in_file = of_file(api).await.contains_key(name.as_str());
+    if api.image().level >= security::LEVEL {
+        let request = security::Request::user_deletion(&name, is_in_file);
+        api.submit(Command::Security(request)).await?;
+    } else if is_in_file {
         // At no moment does the file let it in again.
         api.submit(Command::PutUser(User::deleted(&name))).await?;
         permission::revoke_all(api, &name).await?;

@@ -49,7 +49,7 @@ impl Config {
                 .setting_or("millrace.mqtt.connections.per.ip.max", 100_000),
             session_expiry_max_s: broker.setting_or("millrace.mqtt.session.expiry.max.s", 86_400),
             sessions_max: broker.setting_or("millrace.mqtt.sessions.max", 1_000_000),
-            subscriptions_max: broker.setting_or("millrace.mqtt.subscriptions.max", 1_000),
+            subscriptions_max: broker.setting_or("millrace.mqtt.subscriptions.max", 10_000),
             prefetch: broker.setting_or("millrace.mqtt.prefetch", 10).max(1),
             topic_aliases_max: broker.setting_or("millrace.mqtt.topic.aliases.max", 16),
             packet_bytes_max: packet_bytes_max.min(PACKET_BYTES_MAX),

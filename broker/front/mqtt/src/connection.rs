@@ -13,6 +13,7 @@ mod login;
 mod output;
 mod publishing;
 mod queues;
+mod resending;
 mod resuming;
 mod subscribing;
 mod tracked;
@@ -43,14 +44,18 @@ use self::output::Output;
 use self::publishing::Deferred;
 use self::queues::QueueSession;
 use crate::Mqtt;
-use crate::fanout::Member;
+use crate::fanout::{Inbox, Member, Reader};
 use crate::inbound::Inbound;
 use crate::outbound::Outbound;
-use crate::sessions::{Command, InFlight, Reply};
+use crate::sessions::{Command, InFlight, Reply, Will};
+use crate::statistics::Traffic;
 use crate::subscriptions::{Subscription, Subscriptions};
 
 /// How long a connection keeps what it needs only to publish.
 const REST_AFTER: Duration = Duration::from_secs(5);
+
+/// The replays that a save of a connected session stores. Its end stores all.
+const SAVED_REPLAYS_MAX: usize = 16;
 
 struct Connection {
     mqtt: Arc<Mqtt>,
@@ -62,6 +67,12 @@ struct Connection {
     expiry_s: u32,
     /// Whether the client may renew its token with AUTH.
     renews_token: bool,
+    /// The will, if it relies on a token that the client may renew.
+    token_will: Option<Box<Will>>,
+    /// A renewed token does not allow the will.
+    has_lost_will: bool,
+    /// A bridge of MQTT 3 expects the options that MQTT 5 lets it ask for.
+    is_bridge: bool,
 
     socket: Socket,
     output: Output,
@@ -76,6 +87,7 @@ struct Connection {
     silence_max: Option<Duration>,
     received_at: Instant,
     received_bytes: u64,
+    traffic: Traffic,
     pause: Option<Pause>,
 
     /// `queues` and `publisher` are made on first use, and dropped at `rests_at` if they are idle.
@@ -88,6 +100,8 @@ struct Connection {
     subscriptions: Subscriptions,
     member: Option<Member>,
     replays: VecDeque<Replay>,
+    /// When the subscriptions below `$SYS` get their next figures.
+    reports_at: Option<Instant>,
     outbound: Outbound<Receipt>,
 }
 
@@ -136,13 +150,31 @@ pub(crate) async fn run(mqtt: Arc<Mqtt>, accepted: Accepted) {
 impl Connection {
     async fn work(&mut self) -> End {
         loop {
-            let woken = match Box::pin(self.turn()).await {
+            let woken = match noting_waits(self.inbox(), Box::pin(self.turn())).await {
                 Ok(has_more) => self.wait(has_more).await,
                 Err(end) => return end,
             };
-            if let Err(end) = Box::pin(self.react(woken)).await {
+            if let Err(end) = noting_waits(self.inbox(), Box::pin(self.react(woken))).await {
                 return end;
             }
+        }
+    }
+
+    fn inbox(&self) -> Option<Arc<Inbox>> {
+        self.member.as_ref().map(|member| member.inbox.clone())
+    }
+
+    fn has_output(&self) -> bool {
+        !self.output.is_empty() || self.socket.has_unsent()
+    }
+
+    /// After the write of a turn.
+    fn reader(&self) -> Reader {
+        match self.replays.is_empty() {
+            _ if self.has_output() => Reader::Stalled,
+            true => Reader::Ready,
+            false if self.outbound.has_room() => Reader::Busy,
+            false => Reader::Stalled,
         }
     }
 
@@ -152,9 +184,9 @@ impl Connection {
         self.answer_publishes()?;
         let is_cut = self.deliver().await?;
         self.commit().await?;
-        let written = self.output.write(&mut self.socket)?;
-        if written > 0 {
-            self.pace.wrote(written);
+        self.write()?;
+        if let Some(member) = &self.member {
+            member.inbox.set_reader(self.reader());
         }
         self.socket.trim_input();
         // Blocked publishers must not use up the room that subscribers need to end the shortage.
@@ -166,6 +198,18 @@ impl Connection {
         self.pace.count(&self.client.front, unfinished)?;
         let can_answer = self.pause == Some(Pause::Answers) && self.can_answer();
         Ok(can_answer || (is_cut && self.output.room() > 0))
+    }
+
+    /// Follows [`Self::commit`].
+    fn write(&mut self) -> io::Result<()> {
+        let written = self.output.write(&mut self.socket)?;
+        if written > 0 {
+            self.pace.wrote(written);
+        }
+        self.traffic.sent.bytes += written as u64;
+        self.traffic.sent.packets += self.output.take_packet_count();
+        (self.mqtt.statistics).add(&mut self.traffic, self.subscriptions.all.len());
+        Ok(())
     }
 
     async fn take_input(&mut self) -> Result<(), End> {
@@ -181,7 +225,11 @@ impl Connection {
             if is_publish && !std::mem::replace(&mut has_lease, true) {
                 self.await_lease().await;
             }
-            match mqtt_wire::decode(&mut self.socket.input, self.encoder.version, bytes_max)? {
+            let packet =
+                mqtt_wire::decode(&mut self.socket.input, self.encoder.version, bytes_max)?;
+            self.traffic.received.packets += u64::from(packet.is_some());
+            self.traffic.received.publishes += u64::from(packet.is_some() && is_publish);
+            match packet {
                 None => break,
                 Some(Packet::Publish(publish)) => self.publish(publish)?,
                 Some(Packet::PubAck(ack)) => self.take_pub_ack(&ack),
@@ -196,6 +244,9 @@ impl Connection {
                 }
                 Some(rare) => {
                     Box::pin(self.take_rare(rare)).await?;
+                    // Many more may follow. A broken socket fails the turn's own write, after a DISCONNECT was seen.
+                    self.commit().await?;
+                    let _is_open = self.write().is_ok();
                     has_lease = false;
                 }
             }
@@ -271,17 +322,24 @@ impl Connection {
     }
 
     async fn save_in_flight(&mut self) -> Result<(), End> {
-        self.save(None, Some(self.in_flight())).await?;
+        self.save(None, Some(self.in_flight(SAVED_REPLAYS_MAX)))
+            .await?;
         self.settle_received().await?;
         self.inbound.mark_as_saved();
         self.outbound.mark_as_saved();
         Ok(())
     }
 
-    fn in_flight(&self) -> InFlight {
+    fn in_flight(&self, replays_max: usize) -> InFlight {
+        let replays = self
+            .replays
+            .iter()
+            .take(replays_max)
+            .filter(|_| self.keeps_deliveries());
         InFlight {
             received: self.inbound.received(),
             sent: self.outbound.saved(),
+            replays: replays.map(|replay| replay.search.clone()).collect(),
         }
     }
 
@@ -304,14 +362,20 @@ impl Connection {
     }
 
     async fn wait(&mut self, has_more: bool) -> Woken {
-        let has_output = !self.output.is_empty() || self.socket.has_unsent();
+        let has_output = self.has_output();
         let listens = self.listens();
         let slow = self.pace.deadline(&self.client.front, has_output, listens);
         let silent = self.silence_max.map(|max| self.received_at + max);
-        let deadline = [slow, silent, self.rests_at, self.revocation.deadline()]
-            .into_iter()
-            .flatten()
-            .min();
+        let deadline = [
+            slow,
+            silent,
+            self.rests_at,
+            self.reports_at,
+            self.revocation.deadline(),
+        ]
+        .into_iter()
+        .flatten()
+        .min();
         let (session, events) = self
             .queues
             .as_mut()
@@ -352,7 +416,7 @@ impl Connection {
             Woken::Writable(ready) => Ok(ready?),
             Woken::Queues(happened) => self.take_events(happened),
             Woken::Control(control) => self.control(control),
-            Woken::Access => self.review_access(),
+            Woken::Access => self.review_access().await,
             Woken::Deadline => self.check_deadlines(),
             Woken::Work => Ok(()),
         }
@@ -366,6 +430,7 @@ impl Connection {
         if let Some(bytes) = input::read(&mut self.socket, is_short)? {
             self.received_at = Instant::now();
             self.received_bytes += bytes;
+            self.traffic.received.bytes += bytes;
         }
         Ok(())
     }
@@ -377,6 +442,10 @@ impl Connection {
                 .stalled(&front.config, self.mqtt.retained.is_short_of_memory())
         }) {
             return Err(error.into());
+        }
+        if let Some(member) = &self.member {
+            let dropped = member.inbox.trim(self.mqtt.config.subscriber_bytes_max);
+            self.mqtt.metrics.messages_dropped.inc_by(dropped);
         }
         if self.rests_at.take_if(|at| *at <= now).is_some() {
             self.rest();
@@ -410,6 +479,22 @@ impl Connection {
         let is_idle = self.inbound.is_empty() && self.pause.is_none();
         self.queues.take_if(|queues| is_idle && queues.is_idle());
     }
+}
+
+/// A step that is not done at once waits for the cluster, and the fan-out must not wait with it.
+fn noting_waits<F: Future + Unpin>(
+    inbox: Option<Arc<Inbox>>,
+    mut step: F,
+) -> impl Future<Output = F::Output> {
+    std::future::poll_fn(move |context| {
+        let polled = step.poll_unpin(context);
+        if polled.is_pending()
+            && let Some(inbox) = &inbox
+        {
+            inbox.note_busy();
+        }
+        polled
+    })
 }
 
 async fn or_never<F: Future>(future: Option<F>) -> F::Output {

@@ -9,6 +9,7 @@ mod inbox;
 use std::collections::HashMap;
 use std::sync::atomic::AtomicUsize;
 use std::sync::{Arc, Weak};
+use std::time::Duration;
 
 use broker_queue::{ConsumeRequest, Delivery, Event};
 
@@ -19,10 +20,11 @@ use mqtt_wire::topic::FilterTree;
 use parking_lot::Mutex;
 use prometheus_client::metrics::counter::Counter;
 use tokio::sync::OnceCell;
+use tokio::time::{Instant, timeout_at};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 use self::bindings::Bindings;
-pub(crate) use self::inbox::{Fanned, Inbox};
+pub(crate) use self::inbox::{Fanned, Inbox, Reader};
 use crate::message::Arrived;
 use crate::{Mqtt, names};
 
@@ -31,6 +33,9 @@ const MEMORY_DIVISOR: usize = 4;
 
 /// The task yields after it has filled so many inboxes, so that their connections run.
 const PUTS_BEFORE_YIELD: usize = 4_096;
+
+/// How long the task waits for connections that only need their turn. They then count as busy.
+const TURN_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The fan-outs of this broker, by virtual host.
 #[derive(Default)]
@@ -207,7 +212,7 @@ impl Task {
         if let Err(error) = session.consume(request).await {
             return tracing::warn!(%error, "MQTT subscriptions with QoS 0 have no queue");
         }
-        let mut puts = 0;
+        let (mut puts, mut crowded) = (0, Vec::new());
         loop {
             for event in events.recv().await {
                 let deliveries = match event {
@@ -217,7 +222,10 @@ impl Task {
                 };
 
                 for delivery in &deliveries {
-                    puts += self.spread(delivery);
+                    puts += self.spread(delivery, &mut crowded);
+                    if !crowded.is_empty() {
+                        await_turns(std::mem::take(&mut crowded)).await;
+                    }
                     if puts >= PUTS_BEFORE_YIELD {
                         puts = 0;
                         tokio::task::yield_now().await;
@@ -228,7 +236,7 @@ impl Task {
     }
 
     /// Returns the number of inboxes that it has filled.
-    fn spread(&self, delivery: &Delivery) -> usize {
+    fn spread(&self, delivery: &Delivery, crowded: &mut Vec<Arc<Inbox>>) -> usize {
         let fanned = Fanned::new(Arrived::of(delivery, &self.exchange), &self.waiting_bytes);
         let total_max = self.front.queues.memory_bytes_max() / MEMORY_DIVISOR;
         let room = fanned.room(self.subscriber_bytes_max, total_max);
@@ -237,16 +245,29 @@ impl Task {
         for topic in fanned.arrived.topics() {
             subscribers.for_each_match(topic, |inboxes| {
                 puts += inboxes.len();
-                dropped += inboxes
-                    .values()
-                    .map(|inbox| inbox.put(&fanned, delivery.receipt.position, room))
-                    .sum::<u64>();
+                for inbox in inboxes.values() {
+                    let put = inbox.put(&fanned, delivery.receipt.position, room);
+                    dropped += put.dropped;
+                    if put.is_crowded {
+                        crowded.push(inbox.clone());
+                    }
+                }
             });
         }
         if dropped > 0 {
             self.dropped.inc_by(dropped);
         }
         puts
+    }
+}
+
+/// Later messages stay in the queue meanwhile.
+async fn await_turns(crowded: Vec<Arc<Inbox>>) {
+    let deadline = Instant::now() + TURN_TIMEOUT;
+    for inbox in crowded {
+        if timeout_at(deadline, inbox.relieved()).await.is_err() {
+            inbox.note_busy();
+        }
     }
 }
 
@@ -258,12 +279,12 @@ impl Member {
     pub(crate) async fn subscribe(&mut self, filters: &[&str]) -> Result<(), String> {
         let shared = &self.fanout.shared;
         for filter in filters {
-            if self.filters.iter().all(|known| **known != **filter) {
-                shared
-                    .subscribers
-                    .lock()
-                    .get_or_insert_with(filter, HashMap::new)
-                    .insert(self.number(), self.inbox.clone());
+            let known = shared
+                .subscribers
+                .lock()
+                .get_or_insert_with(filter, HashMap::new)
+                .insert(self.number(), self.inbox.clone());
+            if known.is_none() {
                 shared.bindings.add(names::binding_key(filter));
                 self.filters.reserve_exact(1);
                 self.filters.push((*filter).into());
@@ -308,6 +329,7 @@ impl Member {
 impl Drop for Member {
     fn drop(&mut self) {
         self.retain(|_| false);
+        self.inbox.note_busy();
         self.fanout.shared.members.lock().remove(&self.number());
     }
 }

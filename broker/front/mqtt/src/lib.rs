@@ -23,6 +23,7 @@ mod remote;
 mod retained;
 mod scope;
 mod sessions;
+mod statistics;
 mod subscriptions;
 
 use std::sync::Arc;
@@ -34,6 +35,7 @@ use broker_partition::leaders::Leaders;
 use broker_peer::Mesh;
 use broker_vhost::{Front, listening};
 use futures::future::BoxFuture;
+use machine::metadata::feature::Level;
 use prometheus_client::registry::Registry;
 use tokio_util::sync::CancellationToken;
 
@@ -42,6 +44,10 @@ use fanout::Fanouts;
 use metrics::Metrics;
 use retained::Retained;
 use sessions::{Sessions, Wills};
+use statistics::Statistics;
+
+/// From this level on a session records its user, and the deliveries that its queue does not resend.
+const SESSION_DETAILS_LEVEL: Level = Level(11);
 
 /// The parts of the broker that the front uses.
 pub struct Parts {
@@ -61,6 +67,7 @@ pub struct Mqtt {
     wills: Wills,
     retained: Arc<Retained>,
     fanouts: Fanouts,
+    statistics: Statistics,
 }
 
 impl Mqtt {
@@ -92,12 +99,17 @@ impl Mqtt {
             wills,
             retained,
             fanouts: Fanouts::default(),
+            statistics: Statistics::start(),
             config,
             front,
             metrics,
         });
         remote::serve(&mesh, Arc::downgrade(&mqtt));
         mqtt
+    }
+
+    fn stores_session_details(&self) -> bool {
+        self.front.metadata.image().level >= SESSION_DETAILS_LEVEL
     }
 
     /// Adds the metrics `millrace_mqtt_*`.

@@ -18,6 +18,18 @@ pub(crate) fn binding_key(filter: &str) -> String {
     swap(filter).replace('+', "*")
 }
 
+/// The value of `{client_id}` in topic permissions. An id with a wildcard would allow the filters that match other
+/// clients' topics, so it becomes a NUL, which no topic has.
+pub(crate) fn in_permissions(client_id: &str) -> String {
+    match client_id
+        .split('/')
+        .any(|level| matches!(level, "#" | "+" | "*"))
+    {
+        true => "\0".to_owned(),
+        false => swap(client_id),
+    }
+}
+
 pub(crate) fn filter_of(binding_key: &str) -> String {
     let levels = binding_key.split('.').map(|word| {
         if word == "*" {

@@ -1,23 +1,35 @@
 //! Deliveries with QoS 1 and 2 that the client has not finished, and their packet ids.
 //!
 //! A message of the session's queue takes its id from its position, so every broker resends it with the same id and nothing
-//! is stored for QoS 1. Retained messages and those of groups are never resent, and take the upper half of the ids.
+//! is stored for QoS 1. Retained messages and those of groups take the upper half of the ids. A lasting session
+//! stores each of them as a [`Resend`], apart from those of groups with QoS 1, which go to another member.
 //!
 //! For QoS 2 a lasting session is saved before the PUBLISH and before the PUBREL. A client remembers an id until its PUBREL,
 //! and would take another message with that id for a repeat. So an id whose message does not come back gets a PUBREL
 //! before it is used again.
 
+mod resend;
 #[cfg(test)]
 mod tests;
 
+use std::collections::VecDeque;
+
 use mqtt_wire::Qos;
 use serde::{Deserialize, Serialize};
+
+pub(crate) use self::resend::{Copied, Resend};
 
 /// The ids from 1 up to this belong to the session's queue.
 const QUEUE_IDS: u16 = 0x7fff;
 
 /// Marks of released messages that a session keeps over its connections.
 const RELEASED_MARKS_MAX: usize = 256;
+
+/// Marks of shared messages that a session keeps from earlier connections, beside one for each place in its window.
+const SHARED_MARKS_MAX: usize = 64;
+
+/// No further message of a group is copied while the copies have so many bytes. Each save writes them all.
+const COPIED_BYTES_MAX: usize = 64 << 10;
 
 /// A delivery with QoS 2, as the coordinator stores it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -35,6 +47,11 @@ pub(crate) struct Saved {
     in_flight: Vec<Stored>,
     /// The client has these messages, and their queue may not have the acknowledgements.
     released_marks: Vec<u64>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    resends: Vec<Resend>,
+    /// The session has taken these messages, and the queues of their groups may still have them. Needs level 11.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) shared_marks: Vec<u64>,
 }
 
 /// `R` is the receipt of a queue's delivery.
@@ -48,6 +65,10 @@ pub(crate) struct Outbound<R> {
     /// The marks of the last messages that had their PUBREC on this connection.
     /// A shard that has lost the consumer delivers them again.
     recent_marks: Vec<u64>,
+    /// Those of earlier connections that this one has not sent yet.
+    due: VecDeque<Resend>,
+    /// Of earlier connections.
+    shared_marks: Vec<u64>,
     last_other_id: u16,
     is_changed: bool,
 }
@@ -58,6 +79,10 @@ struct Delivery<R> {
     mark: u64,
     receipt: Option<R>,
     stage: Stage,
+    /// Until the client has the message.
+    resend: Option<Box<Resend>>,
+    /// Set if this connection has taken the message from a group. That queue has the acknowledgement before the PUBREL.
+    shared_mark: Option<u64>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -94,23 +119,31 @@ pub(crate) enum Decision {
 
 impl Saved {
     pub(crate) fn is_empty(&self) -> bool {
-        self.in_flight.is_empty() && self.released_marks.is_empty()
+        *self == Self::default()
     }
 }
 
 impl<R> Outbound<R> {
     /// Also returns the ids whose PUBREL is due.
-    pub(crate) fn resumed(window: u16, saved: Saved) -> (Self, Vec<u16>) {
+    pub(crate) fn resumed(window: u16, mut saved: Saved) -> (Self, Vec<u16>) {
+        let excess =
+            (saved.shared_marks.len()).saturating_sub(SHARED_MARKS_MAX + usize::from(window));
+        saved.shared_marks.drain(..excess);
         let mut outbound = Self {
             window: window.min(QUEUE_IDS),
             in_flight: Vec::new(),
             reserved: Vec::new(),
             released_marks: saved.released_marks,
             recent_marks: Vec::new(),
+            due: saved.resends.into(),
+            shared_marks: saved.shared_marks,
             last_other_id: QUEUE_IDS,
             is_changed: false,
         };
         for stored in saved.in_flight {
+            if outbound.due.iter().any(|resend| resend.id == stored.id) {
+                continue;
+            }
             if stored.is_released || stored.id > QUEUE_IDS {
                 outbound.release(stored, stored.is_released);
             } else {
@@ -179,21 +212,69 @@ impl<R> Outbound<R> {
             mark: offer.mark,
             receipt,
             stage,
+            resend: None,
+            shared_mark: None,
         });
+    }
+
+    /// Follows [`Self::sent`], for a delivery that is to come again on the next connection.
+    pub(crate) fn keep(&mut self, resend: Resend) {
+        let is_new = self.take_due(|due| due.id == resend.id).is_none();
+        if let Some(delivery) = self.in_flight.iter_mut().find(|of| of.id == resend.id) {
+            delivery.shared_mark = (is_new && resend.copy.is_some()).then_some(resend.mark);
+            delivery.resend = Some(Box::new(resend));
+            self.is_changed = true;
+        }
+    }
+
+    pub(crate) fn has_room_for_copy(&self) -> bool {
+        let copies = self.resends().filter_map(|resend| resend.copy.as_ref());
+        copies.map(Copied::bytes).sum::<usize>() < COPIED_BYTES_MAX
+    }
+
+    /// It comes before any other message. The caller sends it and calls [`Self::keep`], or calls [`Self::give_up`].
+    pub(crate) fn next_due(&self) -> Option<&Resend> {
+        self.due.front()
+    }
+
+    /// Ends a delivery that was due, without sending it. Returns whether the caller sends a PUBREL.
+    pub(crate) fn give_up(&mut self, id: u16) -> bool {
+        let resend = self.take_due(|due| due.id == id);
+        let is_exact = resend.is_some_and(|resend| resend.subscription.qos() == Qos::ExactlyOnce);
+        if is_exact {
+            self.release(
+                Stored {
+                    id,
+                    mark: 0,
+                    is_released: true,
+                },
+                false,
+            );
+        }
+        is_exact
     }
 
     /// PUBACK. Returns the receipt to settle.
     pub(crate) fn acknowledged(&mut self, id: u16) -> Option<R> {
+        self.take_due(|due| due.id == id && due.subscription.qos() == Qos::AtLeastOnce);
         self.remove(id, Stage::Unacknowledged)
     }
 
     /// A PUBREC with an error, which ends the delivery. Returns the receipt to settle.
     pub(crate) fn refused(&mut self, id: u16) -> Option<R> {
+        self.take_due(|due| due.id == id && due.subscription.qos() == Qos::ExactlyOnce);
         self.remove(id, Stage::Unreceived)
     }
 
     /// PUBREC. Returns whether the id is known, and the receipt to settle once the session is saved.
     pub(crate) fn received(&mut self, id: u16) -> (bool, Option<R>) {
+        if self
+            .due
+            .iter()
+            .any(|due| due.id == id && due.subscription.qos() == Qos::ExactlyOnce)
+        {
+            return (self.give_up(id), None);
+        }
         if let Some(at) = self.reserved.iter().position(|stored| stored.id == id) {
             let stored = self.reserved.swap_remove(at);
             self.release(stored, true);
@@ -207,7 +288,7 @@ impl<R> Outbound<R> {
             return (false, None);
         };
         self.is_changed |= delivery.stage == Stage::Unreceived;
-        delivery.stage = Stage::Released;
+        (delivery.stage, delivery.resend) = (Stage::Released, None);
         if delivery.mark != 0 && delivery.receipt.is_some() {
             let excess = (self.recent_marks.len() + 1).saturating_sub(2 * usize::from(self.window));
             self.recent_marks.drain(..excess);
@@ -240,10 +321,31 @@ impl<R> Outbound<R> {
             mark: delivery.mark,
             is_released: delivery.stage == Stage::Released,
         });
+        let taken = self
+            .in_flight
+            .iter()
+            .filter_map(|delivery| delivery.shared_mark);
         Saved {
             in_flight: self.reserved.iter().copied().chain(in_flight).collect(),
             released_marks: self.released_marks.clone(),
+            resends: self.resends().cloned().collect(),
+            shared_marks: self.shared_marks.iter().copied().chain(taken).collect(),
         }
+    }
+
+    /// In the order in which they were first sent.
+    fn resends(&self) -> impl Iterator<Item = &Resend> {
+        let sent = self
+            .in_flight
+            .iter()
+            .filter_map(|delivery| delivery.resend.as_deref());
+        sent.chain(&self.due)
+    }
+
+    fn take_due(&mut self, is_wanted: impl Fn(&Resend) -> bool) -> Option<Resend> {
+        let at = self.due.iter().position(is_wanted)?;
+        self.is_changed = true;
+        self.due.remove(at)
     }
 
     /// `has_arrived` is whether the client has said that it has the message. Otherwise the delivery gets no mark, so that its
@@ -260,6 +362,8 @@ impl<R> Outbound<R> {
             mark,
             receipt: None,
             stage: Stage::Released,
+            resend: None,
+            shared_mark: None,
         });
     }
 
@@ -268,7 +372,9 @@ impl<R> Outbound<R> {
             .in_flight
             .iter()
             .position(|delivery| delivery.id == id && delivery.stage == stage)?;
-        self.in_flight.remove(at).receipt
+        let delivery = self.in_flight.remove(at);
+        self.is_changed |= delivery.resend.is_some();
+        delivery.receipt
     }
 
     /// The window is smaller than the number of these ids, so one is free.

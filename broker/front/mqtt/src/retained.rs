@@ -198,6 +198,18 @@ impl Retained {
         record::message(found.topic, value)
     }
 
+    /// The retained message of one topic.
+    pub(crate) async fn get(&self, scope: &str, topic: &str) -> Option<Message> {
+        let mut search = Search {
+            filter: topic.into(),
+            after: None,
+        };
+        match self.next(scope, &mut search) {
+            Next::Found(found) => self.load(found).await,
+            Next::Later | Next::End => None,
+        }
+    }
+
     /// Keeps the index current from the time that the topic exists.
     pub(crate) async fn follow(&self) {
         let mut images = self.metadata.watch();

@@ -15,6 +15,7 @@ mod state;
 mod table;
 mod will;
 
+use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -22,12 +23,13 @@ use broker_coordinator::runtime::Runtime;
 use broker_partition::Roster;
 use broker_peer::Mesh;
 use broker_vhost::Front;
+use futures::future::join_all;
 use tokio::time::timeout;
 
 use self::coordinator::{Coordinator, Settings};
 pub(crate) use self::local_owners::LocalOwner;
 use self::local_owners::LocalOwners;
-pub(crate) use self::state::{Command, InFlight, Owner, Previous, Reply, key, split};
+pub(crate) use self::state::{Claim, Command, InFlight, Owner, Previous, Reply, Will, key, split};
 pub(crate) use self::will::Wills;
 use crate::Config;
 use crate::remote::{self, Question};
@@ -114,6 +116,31 @@ impl Sessions {
             command: Box::new(command),
         };
         remote::ask(&self.runtime, &self.mesh, key, command, question).await
+    }
+
+    /// The marks of those shared messages that some session has taken. The caller sets the deadline.
+    pub(crate) async fn find_taken(&self, marks: Vec<u64>) -> HashSet<u64> {
+        let partitions = Runtime::<Coordinator>::topic(&self.metadata.image())
+            .map_or(0, |topic| topic.partitions.len());
+        // Consecutive letters have consecutive hashes, so these keys reach every partition.
+        let letters = ('a'..=char::MAX).take(partitions);
+        let keys: Vec<Arc<str>> = letters.map(|letter| letter.to_string().into()).collect();
+        let mut asking = Vec::new();
+        for key in &keys {
+            asking.push(self.ask(
+                key,
+                Command::FindTaken {
+                    marks: marks.clone(),
+                },
+            ));
+        }
+        let mut taken = HashSet::new();
+        for reply in join_all(asking).await {
+            if let Reply::Taken(marks) = reply {
+                taken.extend(marks);
+            }
+        }
+        taken
     }
 
     /// Answers another broker. `None` if this one is not the coordinator.

@@ -6,14 +6,17 @@
 #[cfg(test)]
 mod tests;
 
+use std::collections::HashMap;
+
 use mqtt_wire::{Qos, topic};
 use serde::{Deserialize, Serialize};
 use siphasher::sip::SipHasher13;
 
 use crate::message::Arrived;
+use crate::statistics;
 
 /// A subscription, as the coordinator stores it.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) struct Subscription {
     /// Without `$share/GROUP/`.
     pub(crate) filter: Box<str>,
@@ -26,6 +29,18 @@ pub(crate) struct Subscription {
     pub(crate) retain_as_published: bool,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) id: Option<u32>,
+    /// The connection's user has no right to it. It keeps its binding, and delivers nothing.
+    #[serde(skip)]
+    pub(crate) is_suspended: bool,
+}
+
+/// Whose session a client resumes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Standing {
+    Own,
+    /// The session has no record of its user.
+    Unknown,
+    OfAnotherUser,
 }
 
 /// The way by which a subscription's messages come.
@@ -58,8 +73,24 @@ impl Subscription {
         Qos::from_number(self.qos).unwrap_or_default()
     }
 
+    pub(crate) fn wants_statistics(&self) -> bool {
+        self.group.is_none() && self.filter.starts_with(statistics::PREFIX)
+    }
+
     pub(crate) fn is(&self, group: Option<&str>, filter: &str) -> bool {
         self.group.as_deref() == group && *self.filter == *filter
+    }
+}
+
+impl Standing {
+    /// Whether the client may resume a session with these subscriptions.
+    pub(crate) fn admits(self, all: &[Subscription]) -> bool {
+        let suspended = all.iter().filter(|of| of.is_suspended).count();
+        match self {
+            Self::Own => true,
+            Self::Unknown => suspended == 0 || suspended < all.len(),
+            Self::OfAnotherUser => suspended == 0,
+        }
     }
 }
 
@@ -94,8 +125,18 @@ impl Subscriptions {
             .filter(move |subscription| self.source(subscription) == source)
     }
 
+    pub(crate) fn active(&self) -> impl Iterator<Item = &Subscription> {
+        self.all.iter().filter(|of| !of.is_suspended)
+    }
+
     pub(crate) fn get(&self, group: Option<&str>, filter: &str) -> Option<&Subscription> {
         self.all.iter().find(|known| known.is(group, filter))
+    }
+
+    /// The index in [`Self::all`] of each group and filter.
+    pub(crate) fn positions(&self) -> HashMap<(Option<&str>, &str), usize> {
+        let keys = self.all.iter().map(|of| (of.group.as_deref(), &*of.filter));
+        keys.zip(0..).collect()
     }
 
     /// Replaces the subscription with the same filter.
@@ -138,7 +179,7 @@ impl Subscriptions {
     pub(crate) fn options(&self, arrived: &Arrived, came_by: Source) -> Option<DeliveryOptions> {
         let is_own = arrived.message.sender == Some(self.own);
         let (mut options, mut best) = (DeliveryOptions::default(), None);
-        for subscription in &self.all {
+        for subscription in self.active() {
             let is_excluded = subscription.group.is_some() || (subscription.no_local && is_own);
             if !is_excluded
                 && arrived
@@ -153,6 +194,15 @@ impl Subscriptions {
             }
         }
         if came_by == Source::SessionQueue && !arrived.is_by_filter && best != Some(came_by) {
+            // A binding between exchanges may have led it to the binding of a suspended subscription.
+            let mut suspended = self.of(came_by).filter(|of| of.is_suspended);
+            if suspended.any(|of| {
+                arrived
+                    .topics()
+                    .any(|name| topic::matches(&of.filter, name))
+            }) {
+                return None;
+            }
             // A client of another protocol has addressed the session's queue.
             options.qos = arrived.message.qos.min(Qos::AtLeastOnce);
             return Some(options);

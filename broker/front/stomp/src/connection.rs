@@ -175,6 +175,9 @@ impl Connection {
                 .beside(&self.client.front, checking)
                 .await?
                 .map_err(Error::from)?;
+            if self.revocation.take_change() {
+                self.review_access()?;
+            }
         }
         let pause = self.input().await?;
         self.flush()?;

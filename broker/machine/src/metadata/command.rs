@@ -345,6 +345,16 @@ pub enum Command {
         name: String,
         bindings: Vec<super::image::Binding>,
     },
+    /// Declares a quorum queue that a topic feeds while `mandate` holds. Needs level 11.
+    DeclareFedQueue {
+        vhost: String,
+        name: String,
+        home: BrokerId,
+        arguments: Table,
+        mandate: Arc<security::Mandate>,
+        /// `mandate` replaces that of an existing queue.
+        takes_over: bool,
+    },
 }
 
 /// The topic of a stream queue, and what it is made with if it is not there.

@@ -30,6 +30,7 @@
 //! Level 11 has the requests of [`super::seal`], and shards that close a queue for a seal.
 //! Level 11 also has the bounds of tiered producers ([`super::tier::TieredProducers`]), and [`super::topology::declared`] arguments.
 //! From it on, shards count the records that a feed skips, jobs store their positions, and share groups store their stopped keys and their deletion.
+//! Level 11 also has the mandates of fed queues and of jobs ([`super::security::Mandate`]).
 //! From level 11 on, compaction also purges tombstones and markers while a replica is outside the ISR.
 //!
 //! A new cluster is at the newest level from its first broker on, as Kafka formats them.
@@ -99,6 +100,7 @@ fn level_of(command: &Command) -> i16 {
         Command::Restore(_) => super::restore::LEVEL.0,
         Command::Link(_) => super::link::LEVEL.0,
         Command::Seal(_) | Command::DeleteUnusedExchange { .. } => super::seal::LEVEL.0,
+        Command::DeclareFedQueue { .. } => super::topology::feed::LEVEL.0,
         Command::Recovery(_) => super::recovery::LEVEL.0,
         command if stream_bounds::names_tiering(command) => super::archive::LEVEL.0,
         Command::ConvertQueue { .. } => conversion::LEVEL.0,

@@ -20,8 +20,9 @@ use super::quota::Quotas;
 use super::rebalance::{Purpose, Rebalance};
 use super::registry::Registry;
 use super::restore::Restore;
+use super::rights::Revision;
 use super::seal::Seals;
-use super::security::Security;
+use super::security::{Mandate, Security};
 use super::shard::Shard;
 use super::submission::Answered;
 use super::user::{Permissions, TopicPermissions, Users};
@@ -113,6 +114,8 @@ pub struct Image {
     /// See [`Image::indexes`].
     #[serde(skip)]
     pub cached: Cached,
+    #[serde(skip)]
+    pub rights: Revision,
 }
 
 /// Which metadata these are: the registration that they began with. Other metadata, as of a cluster that
@@ -270,6 +273,9 @@ pub struct Vhost {
     /// The revision at which it was created, or 0 if that was below level 10.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub created_at: u64,
+    /// Of topic-fed queues, by the queue's id. See [`super::topology::feed`].
+    #[serde(default, with = "pairs", skip_serializing_if = "OrdMap::is_empty")]
+    pub mandates: OrdMap<u64, Arc<Mandate>>,
 }
 
 impl Vhost {

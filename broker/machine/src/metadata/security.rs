@@ -1,6 +1,7 @@
 //! ACLs, credentials, delegation tokens, sessions, and the addresses of Kafka listeners. Every request needs level 9.
 
 mod account;
+mod mandate;
 mod session;
 #[cfg(test)]
 mod tests;
@@ -16,6 +17,7 @@ use super::credential::{Credentials, DelegationToken, Mechanism, Scram};
 use super::image::Image;
 use crate::access::acl::{ACLS_MAX, Acl, Acls};
 pub use account::{Account, principal_of, quota_entity};
+pub use mandate::{Author, AuthorAccount, Mandate, Need};
 pub use session::{Session, Sessions};
 
 /// From this level on the requests may be logged.

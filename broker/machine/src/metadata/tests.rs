@@ -22,6 +22,7 @@ mod queue_moves;
 mod reassignment;
 mod restore;
 mod retention;
+mod rights;
 mod seals;
 mod shards;
 mod stream_bounds;

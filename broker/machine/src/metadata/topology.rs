@@ -13,6 +13,7 @@ pub mod conversion;
 pub mod declared;
 pub mod deletion;
 pub mod equivalence;
+pub mod feed;
 mod history;
 pub mod locator;
 pub mod moving;
@@ -124,6 +125,28 @@ pub(super) fn carry_out(image: &mut Image, command: Command) -> Result<Reply, Re
                 move_attempt: 0,
             };
             declare_queue(image, queue, quorum)
+        }
+        Command::DeclareFedQueue {
+            vhost,
+            name,
+            home,
+            arguments,
+            mandate,
+            takes_over,
+        } => {
+            let declare = Command::DeclareQueue {
+                vhost: vhost.clone(),
+                name: name.clone(),
+                quorum: true,
+                home,
+                durable: true,
+                auto_delete: false,
+                exclusive: None,
+                arguments,
+            };
+            let reply = carry_out(image, declare)?;
+            feed::store(image, (&vhost, &name), mandate, takes_over)?;
+            Ok(reply)
         }
         Command::DeclareStream {
             vhost,
@@ -368,6 +391,7 @@ fn has_room(image: &Image, queue: &Queue) -> Result<(), Refusal> {
 pub fn awaits_brokers(image: &Image, command: &Command, expected: usize) -> bool {
     let chooses = match command {
         Command::DeclareQueue { quorum: true, .. }
+        | Command::DeclareFedQueue { .. }
         | Command::ConvertQueue {
             is_wanted: true, ..
         } => image.shards.is_empty(),

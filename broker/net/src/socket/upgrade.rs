@@ -60,7 +60,7 @@ pub(super) fn answer(
             reason,
         ));
     };
-    if request.uri().path() != PATH {
+    if !matches!(request.uri().path().strip_prefix(PATH), Some("" | "/")) {
         let reason = format!("WebSockets are served at {PATH}");
         return Err(Refusal::new(StatusCode::NOT_FOUND, reason));
     }

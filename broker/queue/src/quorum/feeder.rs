@@ -1,5 +1,7 @@
 //! Feeds queues from their topics, on the leader of their shard: reads on where each queue has come to, and
 //! proposes what it has room for. Records that a queue's filter keeps out only move its cursor.
+//!
+//! A queue is fed only while its declarer may read the topic. Its cursors stay meanwhile.
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -7,16 +9,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use broker_contract::Stamper;
+use broker_metadata::MandateGuard;
 use broker_partition::leaders::{Gone, Leaders};
 use broker_raft::{Group, ProposeError, WORTH_BYTES};
-use broker_runtime::clock::sleep;
+use broker_runtime::clock::{sleep, timeout};
 use broker_runtime::task::{JoinHandle, spawn};
 use futures::FutureExt;
 use futures::future::{join3, try_join_all};
 use machine::ledger::Terms;
 use machine::metadata::image::{Image, Queue};
-use machine::metadata::topology::retention;
 use machine::metadata::topology::sources::is_barred;
+use machine::metadata::topology::{feed, retention};
 use machine::routing::filter::Filter;
 use model::{Offset, TopicId, TopicPartition};
 use tokio::sync::watch;
@@ -39,6 +42,9 @@ pub(crate) const SOURCE_OFFSET: &str = "x-source-offset";
 
 /// Before it is tried again, where something was in the way.
 const AGAIN: Duration = Duration::from_millis(100);
+
+/// Between two checks of a lost right. The revision of rights covers neither the users file nor the queue's owner.
+const RECHECK: Duration = Duration::from_secs(10);
 
 /// Where a queue begins whose topic is not there. The real one then counts as made anew: all of it is new, also what is written
 /// before a feeder sees it.
@@ -76,6 +82,7 @@ pub(crate) async fn run(outlook: Arc<Outlook>, group: Group, links: Arc<Links>, 
                         group: group.clone(),
                         links: links.clone(),
                         skips: skips.clone(),
+                        is_denied: false,
                     };
                     let fills = outlook.fed.subscribe();
                     let lag =
@@ -102,6 +109,8 @@ struct Feeder {
     group: Group,
     links: Arc<Links>,
     skips: Arc<Skips>,
+    /// The log has said that the declarer has lost its right.
+    is_denied: bool,
 }
 
 /// A record that was read, as a message.
@@ -135,6 +144,8 @@ impl Feeder {
         let leaders = streams.leaders().for_feed();
         let (topic, partitions) = self.topic(&fill).await?;
         let begins = self.begin(&leaders, &fill, topic, partitions).await?;
+        let mut guard = MandateGuard::default();
+        self.await_right(&mut guard, &fill.queue).await?;
         let offsets: Vec<Offset> = begins.iter().map(|begin| Offset(*begin)).collect();
         let mut cursors = begins;
         let budget = self.links.budget();
@@ -156,6 +167,10 @@ impl Feeder {
                 room,
             );
             if !parts.is_empty() {
+                // Asked after the read, so no record that was written after a revocation passes.
+                if self.denial(&mut guard, &fill.queue).await?.is_some() {
+                    return Err(Changed);
+                }
                 let is_small = bytes_of(&parts) < WORTH_BYTES;
                 self.propose(topic, parts).await?;
                 if is_small {
@@ -194,6 +209,53 @@ impl Feeder {
                     .await?;
             }
         }
+    }
+
+    /// Passes if the declarer may read the topic. Otherwise it fails after the next change of rights.
+    async fn await_right(
+        &mut self,
+        guard: &mut MandateGuard,
+        queue: &Queue,
+    ) -> Result<(), Changed> {
+        let mut rights = self.links.metadata().ok_or(Changed)?.watch_rights();
+        let denial = self.denial(guard, queue).await?;
+        let was_denied = std::mem::replace(&mut self.is_denied, denial.is_some());
+        let Some(cause) = denial else {
+            if was_denied {
+                tracing::info!(vhost = ?queue.vhost, queue = ?queue.name, "the queue is fed again");
+            }
+            return Ok(());
+        };
+        if !was_denied {
+            tracing::warn!(vhost = ?queue.vhost, queue = ?queue.name, ?cause, "the queue is not fed; give the right back, or declare the queue again as another user");
+        }
+        let _has_changed = timeout(RECHECK, rights.changed()).await;
+        Err(Changed)
+    }
+
+    /// The right that the declarer lacks.
+    async fn denial(
+        &self,
+        guard: &mut MandateGuard,
+        queue: &Queue,
+    ) -> Result<Option<String>, Changed> {
+        let metadata = self.links.metadata().ok_or(Changed)?;
+        let mandate = {
+            let image = metadata.image();
+            // The mandate is deleted with the queue, which its shard drops a moment later.
+            if is_fed(queue) && image.indexes().queues.get(self.id).is_none() {
+                return Err(Changed);
+            }
+            feed::mandate(&image, queue).cloned()
+        };
+        let Some(mandate) = mandate else {
+            return Ok(None);
+        };
+        // A broker that is cut off would miss a revocation.
+        if mandate.author.checks_acls && !self.links.await_freshness().await {
+            return Err(Changed);
+        }
+        Ok(guard.check(metadata, &mandate).await.err())
     }
 
     /// Moves a cursor to the start of its log, if the newest read began there instead.

@@ -101,3 +101,25 @@ fn a_set_cannot_override_the_address() {
     let set = json!([{ "upstream": "u", "uri": "amqp://a" }]);
     assert!(checked(UPSTREAM_SET, &set).is_err());
 }
+
+#[test]
+fn a_parameter_of_an_unknown_component_is_shown_without_its_passwords() {
+    let harmless = json!([1, "amqp://u@a", "https://a:1/b?c=d@e", { "password": "" }]);
+    for (given, expected) in [
+        (json!("amqp://u:hunter@a/v"), json!("amqp://u@a/v")),
+        (json!(["AMQPS://u:hun/t@r@a"]), json!(["AMQPS://u@a"])),
+        (
+            json!({ "a": { "uri": "https://u:hunter@a/b@c" } }),
+            json!({ "a": { "uri": "https://u@a/b@c" } }),
+        ),
+        (
+            json!({ "user": "u", "src-Password": "hunter" }),
+            json!({ "user": "u" }),
+        ),
+        (harmless.clone(), harmless),
+    ] {
+        let stored = json::value(&given).unwrap();
+        assert_eq!(shown("SHOVEL", &stored), expected);
+        assert_eq!(has_password(&stored), given != expected, "{given}");
+    }
+}

@@ -81,6 +81,9 @@ impl Client {
         let (Command::DeclareQueue {
             name, arguments, ..
         }
+        | Command::DeclareFedQueue {
+            name, arguments, ..
+        }
         | Command::DeclareStream {
             name, arguments, ..
         }

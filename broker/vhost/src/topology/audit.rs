@@ -23,9 +23,9 @@ pub(super) fn described(command: &Command) -> Option<(&'static str, String)> {
     Some(match command {
         Command::DeclareExchange { name, .. } => ("exchange.declare", name.clone()),
         Command::DeleteExchange { name, .. } => ("exchange.delete", name.clone()),
-        Command::DeclareQueue { name, .. } | Command::DeclareStream { name, .. } => {
-            ("queue.declare", name.clone())
-        }
+        Command::DeclareQueue { name, .. }
+        | Command::DeclareFedQueue { name, .. }
+        | Command::DeclareStream { name, .. } => ("queue.declare", name.clone()),
         Command::DeleteQueue { name, .. }
         | Command::DeleteQueueById { name, .. }
         | Command::DeleteStrandedQueue { name, .. } => ("queue.delete", name.clone()),

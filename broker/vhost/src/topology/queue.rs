@@ -1,6 +1,7 @@
 //! `queue.declare`, `queue.purge` and `queue.delete`.
 
 mod declaration;
+mod declarer;
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -27,6 +27,7 @@ fn there(spec: &QueueSpec) -> admin::Queue {
         converting: false,
         conversion_failure: None,
         skipped_records: None,
+        feed_denial: None,
         consumers: None,
     }
 }

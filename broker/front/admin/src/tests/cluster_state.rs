@@ -98,6 +98,22 @@ async fn health_names_what_the_lost_brokers_take_away() {
 }
 
 #[tokio::test]
+async fn health_names_a_fed_queue_from_below_level_11_until_it_is_declared_again() {
+    let Served { admin, .. } = &serve_it().await;
+    let mut fed = queue_spec(QueueKind::Quorum);
+    for (name, value) in [("x-source-topic", "t"), ("x-source-offset", "first")] {
+        fed.arguments.insert(name.to_owned(), value.into());
+    }
+    let named = async || admin.health().await.unwrap().queues_without_declarer;
+    admin.raise_level(10).await.unwrap();
+    admin.put_queue("/", "fed", &fed).await.unwrap();
+    admin.raise_level(11).await.unwrap();
+    assert_eq!(named().await.to_string(), "fed in vhost /");
+    admin.put_queue("/", "fed", &fed).await.unwrap();
+    assert_eq!(named().await.count, 0);
+}
+
+#[tokio::test]
 async fn a_drain_can_be_cancelled() {
     let Served {
         admin, metadata, ..

@@ -18,8 +18,10 @@ impl Connection {
     pub(super) async fn keeps_access(&mut self) -> bool {
         if let Err(lost) = self.access_state.check(&self.client).await {
             self.close_with(&lost);
+        } else if self.access_state.take_change() {
+            self.review_access();
         }
-        !self.access_state.is_lost()
+        !self.access_state.is_lost() && !self.is_ending()
     }
 
     /// Closes each channel that consumes, or holds an uncommitted publish, without the right to.
@@ -30,6 +32,12 @@ impl Connection {
         let image = self.client.front.metadata.image();
         // The deletion of a virtual host closes its connections with a reason of its own.
         if !image.vhosts.contains_key(&self.client.vhost) {
+            return;
+        }
+        if let Err(denied) = self.client.may_keep_bindings() {
+            let refusal = Exception::new(ReplyCode::AccessRefused, denied.to_string());
+            self.pending.clear();
+            self.wire.fail(0, refusal);
             return;
         }
         // Publishes along a known route are not checked again.

@@ -136,7 +136,10 @@ impl Session {
             Node::Target(target) => {
                 return Ok(self.incoming(cx, attach, target, reply::Node::AsAsked));
             }
-            Node::Source(queue) => Source::Queue(self.subscribe(cx, asked, &queue, None)?),
+            Node::Source(queue, bound) => Source::Queue(Subscription {
+                bound,
+                ..self.subscribe(cx, asked, &queue, None)?
+            }),
             Node::Temporary(queue) => {
                 let node = reply::Node::Dynamic {
                     address: &address::of_queue(&queue.name),
@@ -214,9 +217,7 @@ impl Session {
             asked.attach,
             &sending(asked.attach, node),
         );
-        Ok(Source::DirectReplies {
-            _registration: registration,
-        })
+        Ok(Source::DirectReplies { registration })
     }
 
     /// Begins to attach a consumer. `node` is given for a dynamic source.
@@ -295,6 +296,7 @@ impl Session {
             ask: Ask::Nothing,
             answer: Some(answer),
             arguments,
+            bound: None,
         })
     }
 

@@ -53,7 +53,7 @@ pub(super) async fn all(
     body: &Body,
     into: Option<&str>,
 ) -> Result<Outcome, Failure> {
-    let login = Login::trusted(&author.name);
+    let login = Login::importing(author);
     // A file that is refused changes nothing.
     let mut lists = Vec::new();
     for kind in KINDS {

@@ -1,4 +1,4 @@
-//! Messages on their way to the client: retained ones first, then those of its queues and of the fan-out.
+//! Messages on their way to the client: resends and retained ones first, then those of its queues and of the fan-out.
 //!
 //! Live messages wait while retained ones are sent, so that an old value never follows a newer one.
 
@@ -9,46 +9,64 @@ use broker_runtime::clock::wall_ms;
 use broker_vhost::consumer;
 use broker_vhost::metrics::Sent;
 use broker_vhost::outage::Outage;
-use mqtt_wire::{Ack, AckKind, PublishHead, Qos, Reason};
+use mqtt_wire::{Ack, AckKind, PublishHead, Qos, Reason, topic};
 use siphasher::sip::SipHasher13;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
 use super::end::violation;
+use super::resending::shared_mark;
 use super::{Connection, End};
 use crate::message::{Arrived, Message};
-use crate::outbound::{Decision, Offer};
+use crate::outbound::{Copied, Decision, Offer, Resend};
 use crate::retained::{Next, Search};
 use crate::subscriptions::{DeliveryOptions, Source, Subscription};
-use crate::{names, sessions};
+use crate::{names, sessions, statistics};
 
 /// A message that has left its queue in time is still sent for this long after its expiry. Expiries count whole seconds.
 const EXPIRY_GRACE_MS: i64 = 1_000;
 
 /// The retained messages that a subscription has still to get.
 pub(super) struct Replay {
-    search: Search,
+    pub(super) search: Search,
     qos: Qos,
     id: Option<u32>,
+    /// The figures below `$SYS` come first.
+    wants_statistics: bool,
 }
 
 /// A message with all that its PUBLISH needs.
-struct Outgoing<'a> {
-    message: &'a Message,
-    options: DeliveryOptions,
+pub(super) struct Outgoing<'a> {
+    pub(super) message: &'a Message,
+    pub(super) options: DeliveryOptions,
     /// The position in the session's queue.
-    position: Option<u64>,
-    delivery: Option<&'a Delivery>,
+    pub(super) position: Option<u64>,
+    pub(super) delivery: Option<&'a Delivery>,
+    /// The packet id that it had on an earlier connection, unless its position gives that.
+    pub(super) resent_id: Option<u16>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Fate {
-    /// The client's acknowledgement settles it.
-    InFlight,
+pub(super) enum Fate {
+    /// The client's acknowledgement of this packet id settles it.
+    InFlight(u16),
     Done,
     /// It has expired, or the client takes only smaller packets. A ledger would take an acknowledgement for its effect.
     Dropped,
     /// It waits for room in the window.
     Later,
+}
+
+impl<'a> Outgoing<'a> {
+    /// A message that no queue waits to have settled.
+    pub(super) fn unqueued(message: &'a Message, options: DeliveryOptions) -> Self {
+        Self {
+            message,
+            options,
+            position: None,
+            delivery: None,
+            resent_id: None,
+        }
+    }
 }
 
 impl Replay {
@@ -60,6 +78,14 @@ impl Replay {
             },
             qos: subscription.qos(),
             id: subscription.id,
+            wants_statistics: subscription.wants_statistics(),
+        }
+    }
+
+    pub(super) fn resumed(subscription: &Subscription, search: Search) -> Self {
+        Self {
+            search,
+            ..Self::of(subscription)
         }
     }
 
@@ -74,7 +100,11 @@ impl Connection {
         for event in events {
             match event {
                 Event::Confirmed { confirms, .. } => self.take_confirms(&confirms),
-                Event::Delivered { deliveries, .. } => self.queues().pending.extend(deliveries),
+                Event::Delivered { deliveries, .. } => {
+                    let queues = self.queues();
+                    queues.has_returns |= deliveries.iter().any(|of| of.redelivered);
+                    queues.pending.extend(deliveries);
+                }
                 Event::Cancelled { consumer, .. } | Event::TimedOut { consumer, .. } => {
                     if let Some(lost) = self
                         .queues()
@@ -99,12 +129,31 @@ impl Connection {
     pub(super) async fn deliver(&mut self) -> Result<bool, End> {
         self.confirm_access().await?;
         let mut sent = Sent::default();
-        if !self.replays.is_empty() {
-            let limit = self.client.front.config.operation_timeout;
+        if self
+            .reports_at
+            .take_if(|at| *at <= Instant::now())
+            .is_some()
+        {
+            self.report_figures(&mut sent);
+        }
+        let limit = self.client.front.config.operation_timeout;
+        if self
+            .queues
+            .as_ref()
+            .is_some_and(|queues| queues.has_returns)
+        {
+            timeout(limit, Box::pin(self.skip_taken())).await?;
+            self.confirm_access().await?;
+        }
+        if self.outbound.next_due().is_some() {
+            timeout(limit, Box::pin(self.resend(&mut sent))).await??;
+        }
+        let has_resent = self.outbound.next_due().is_none();
+        if has_resent && !self.replays.is_empty() {
             timeout(limit, Box::pin(self.replay(&mut sent))).await?;
             self.confirm_access().await?;
         }
-        if self.replays.is_empty() {
+        if has_resent && self.replays.is_empty() {
             self.deliver_queued(&mut sent);
             self.deliver_fanned(&mut sent)?;
         }
@@ -116,6 +165,11 @@ impl Connection {
         while self.output.room() > 0
             && let Some(replay) = self.replays.front_mut()
         {
+            if std::mem::take(&mut replay.wants_statistics) {
+                let (filter, id) = (replay.search.filter.clone(), replay.id);
+                self.replay_figures(&filter, id, sent);
+                continue;
+            }
             let found = match self
                 .mqtt
                 .retained
@@ -139,21 +193,75 @@ impl Connection {
             if options.qos != Qos::AtMostOnce && !self.outbound.has_room() {
                 return;
             }
-            replay.search.after = Some(found.topic.clone());
-            if let Some(message) = &self.mqtt.retained.load(found).await {
+            let topic = found.topic.clone();
+            let loaded = self.mqtt.retained.load(found).await;
+            replay.search.after = Some(topic);
+            let Some(message) = loaded else { continue };
+            let subscription = Subscription {
+                filter: replay.search.filter.clone(),
+                qos: options.qos.number(),
+                id: replay.id,
+                ..Subscription::default()
+            };
+            if let Fate::InFlight(id) =
+                self.offer(&Outgoing::unqueued(&message, options), wall_ms(), sent)
+                && self.keeps_deliveries()
+            {
+                self.outbound.keep(Resend {
+                    id,
+                    subscription,
+                    retain: true,
+                    mark: mark(0, &message),
+                    topic: message.topic,
+                    copy: None,
+                });
+            }
+        }
+        self.replays.shrink_to_fit();
+    }
+
+    fn replay_figures(&mut self, filter: &str, id: Option<u32>, sent: &mut Sent) {
+        let all = std::iter::once(statistics::version()).chain(statistics::figures(&self.mqtt));
+        for message in all.filter(|message| topic::matches(filter, &message.topic)) {
+            let options = DeliveryOptions {
+                qos: Qos::AtMostOnce,
+                retain: true,
+                ids: id.into_iter().collect(),
+            };
+            self.offer(&Outgoing::unqueued(&message, options), wall_ms(), sent);
+        }
+    }
+
+    /// A client that does not take its output misses the round.
+    fn report_figures(&mut self, sent: &mut Sent) {
+        if !self
+            .subscriptions
+            .active()
+            .any(Subscription::wants_statistics)
+        {
+            return;
+        }
+        self.reports_at = Some(Instant::now() + statistics::INTERVAL);
+        if self.output.room() == 0 {
+            return;
+        }
+        for message in statistics::figures(&self.mqtt) {
+            let arrived = Arrived {
+                message,
+                copied_to: Vec::new(),
+                is_by_filter: true,
+            };
+            let mut sources = [Source::FanOut, Source::SessionQueue].into_iter();
+            if let Some(options) =
+                sources.find_map(|source| self.subscriptions.options(&arrived, source))
+            {
                 self.offer(
-                    &Outgoing {
-                        message,
-                        options,
-                        position: None,
-                        delivery: None,
-                    },
+                    &Outgoing::unqueued(&arrived.message, options),
                     wall_ms(),
                     sent,
                 );
             }
         }
-        self.replays.shrink_to_fit();
     }
 
     fn deliver_queued(&mut self, sent: &mut Sent) {
@@ -186,16 +294,38 @@ impl Connection {
                     None,
                 ),
             };
+            let message = &arrived.message;
+            let is_exact = options
+                .as_ref()
+                .is_some_and(|of| of.qos == Qos::ExactlyOnce);
+            let copied_for = (consuming.shared.as_ref())
+                .filter(|_| is_exact && self.copies(&consuming.queue, message))
+                .and_then(|(group, filter)| self.subscriptions.get(Some(group), filter).cloned());
+            if copied_for.is_some() && !self.outbound.has_room_for_copy() {
+                break;
+            }
             let outgoing = |options| Outgoing {
-                message: &arrived.message,
+                message,
                 options,
                 position,
                 delivery: Some(delivery),
+                resent_id: None,
             };
             match options.map_or(Fate::Done, |options| {
                 self.offer(&outgoing(options), now_ms, sent)
             }) {
-                Fate::InFlight => {}
+                Fate::InFlight(id) => {
+                    if let Some(subscription) = copied_for {
+                        self.outbound.keep(Resend {
+                            id,
+                            retain: subscription.retain_as_published && message.retain,
+                            subscription,
+                            topic: message.topic.clone(),
+                            mark: shared_mark(&consuming.queue, receipt.position, message),
+                            copy: Some(Copied::of(message)),
+                        });
+                    }
+                }
                 Fate::Done => queues.acknowledged.push(receipt),
                 Fate::Dropped => queues.session.settle([receipt], Outcome::Reject),
                 Fate::Later => break,
@@ -220,29 +350,27 @@ impl Connection {
         for fanned in messages {
             if let Some(options) = self.subscriptions.options(&fanned.arrived, Source::FanOut) {
                 self.offer(
-                    &Outgoing {
-                        message: &fanned.arrived.message,
-                        options,
-                        position: None,
-                        delivery: None,
-                    },
+                    &Outgoing::unqueued(&fanned.arrived.message, options),
                     now_ms,
                     sent,
                 );
+                self.output.hold(fanned);
             }
         }
         Ok(())
     }
 
     /// Puts a PUBLISH into the output, if the message is due and the client can take it.
-    fn offer(&mut self, outgoing: &Outgoing<'_>, now_ms: i64, sent: &mut Sent) -> Fate {
+    pub(super) fn offer(&mut self, outgoing: &Outgoing<'_>, now_ms: i64, sent: &mut Sent) -> Fate {
         let Outgoing {
             message,
             ref options,
             position,
             delivery,
+            resent_id,
         } = *outgoing;
-        let dup = position.is_some() && delivery.is_some_and(|delivery| delivery.redelivered);
+        let dup = resent_id.is_some()
+            || (position.is_some() && delivery.is_some_and(|delivery| delivery.redelivered));
         if !dup
             && message
                 .expires_at_ms
@@ -259,8 +387,8 @@ impl Connection {
             position,
             mark,
         };
-        let packet_id = match (options.qos != Qos::AtMostOnce).then(|| self.outbound.decide(offer))
-        {
+        let decide = || resent_id.map_or_else(|| self.outbound.decide(offer), Decision::Send);
+        let packet_id = match (options.qos != Qos::AtMostOnce).then(decide) {
             None => 0,
             Some(Decision::Send(packet_id)) => packet_id,
             Some(Decision::Skip) => return Fate::Done,
@@ -299,12 +427,13 @@ impl Connection {
             .push_payload(payload, delivery, options.retain && delivery.is_none());
         self.aliases.sent(topic, alias);
         sent.count(packet_id == 0, dup);
+        self.traffic.sent.publishes += 1;
         if packet_id == 0 {
             return Fate::Done;
         }
         self.outbound
             .sent(packet_id, offer, delivery.map(|delivery| delivery.receipt));
-        Fate::InFlight
+        Fate::InFlight(packet_id)
     }
 
     pub(super) fn take_pub_ack(&mut self, ack: &Ack) {
@@ -355,7 +484,7 @@ impl Connection {
         }
     }
 
-    /// Acknowledges the messages that have had their PUBREC, and waits until the session's queue has heard of it. After the
+    /// Acknowledges the messages that have had their PUBREC, and waits until their queues have heard of it. After the
     /// PUBREL the client would take a redelivery for a new message.
     pub(super) async fn settle_received(&mut self) -> Result<(), End> {
         let Some(queues) = self
@@ -367,10 +496,17 @@ impl Connection {
         };
         queues.acknowledged.extend(&queues.received);
         queues.flush(&self.client.front.metrics);
-        if let Some(queue) = queues
-            .session_queue()
-            .map(|consuming| consuming.queue.clone())
-        {
+        let mut awaited = Vec::new();
+        for consuming in &queues.consumers {
+            if queues
+                .received
+                .iter()
+                .any(|of| of.consumer == consuming.consumer)
+            {
+                awaited.push(consuming.queue.clone());
+            }
+        }
+        for queue in awaited {
             let answered = queues.session.stats(&queue).await;
             answered.map_err(|error| violation(Outage::of(&queue, "acknowledging in", &error)))?;
         }
@@ -380,7 +516,7 @@ impl Connection {
 }
 
 /// Identifies a message on every broker. The content is hashed too, since a restored queue may use its positions again.
-fn mark(position: u64, message: &Message) -> u64 {
+pub(super) fn mark(position: u64, message: &Message) -> u64 {
     let mut hasher = SipHasher13::new();
     hasher.write(&position.to_be_bytes());
     hasher.write(message.topic.as_bytes());

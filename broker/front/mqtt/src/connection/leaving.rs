@@ -59,6 +59,7 @@ impl Connection {
     }
 
     pub(super) async fn leave(mut self: Box<Self>, end: End, stop: &CancellationToken) {
+        self.member = None;
         let end = match timeout(STEP_TIMEOUT, Box::pin(self.take_last_input(&end))).await {
             Ok(Some(left)) => left,
             _ => end,
@@ -112,11 +113,14 @@ impl Connection {
                 tracing::debug!(client_id = ?self.client_id, ?failed, "the queue of an MQTT session keeps its former expiry")
             }
         }
-        let in_flight = self.subscriptions.is_stored.then(|| self.in_flight());
+        let in_flight = self
+            .subscriptions
+            .is_stored
+            .then(|| self.in_flight(usize::MAX));
         let command = Command::Disconnect {
             connection: self.number,
             expiry_s,
-            sends_will,
+            sends_will: sends_will && !self.has_lost_will,
             in_flight,
         };
         self.close(output, Some(command), stop).await;
@@ -236,8 +240,10 @@ impl Connection {
             queues,
             member,
             tracked,
+            mut traffic,
             ..
         } = *self;
+        mqtt.statistics.add(&mut traffic, 0);
         let consumers = queues.as_ref().map_or(0, |queues| queues.consumers.len());
         client
             .front

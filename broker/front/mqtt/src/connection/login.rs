@@ -18,13 +18,14 @@ use bytes::BytesMut;
 use machine::metadata::image::Image;
 use machine::value::Value;
 use mqtt_wire::{Auth, ConnAck, Connect, Encoder, Reason, Version, Violation};
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout};
 use uuid::Uuid;
 
 use super::{Aliases, Connection, End, Output, tracked};
 use crate::inbound::Inbound;
 use crate::outbound::{Outbound, Saved};
-use crate::sessions::{self, LocalOwner};
+use crate::sessions::{self, Command, LocalOwner};
+use crate::statistics::Traffic;
 use crate::subscriptions::Subscriptions;
 use crate::{Mqtt, names, scope};
 
@@ -105,6 +106,9 @@ pub(super) async fn open(
         number: owner.connection,
         expiry_s,
         renews_token: connect.auth_method.is_some(),
+        token_will: None,
+        has_lost_will: false,
+        is_bridge: connect.is_bridge,
         output: Output::default(),
         encoder: connect.encoder(),
         aliases: Aliases::new(config.topic_aliases_max, connect.topic_aliases_max),
@@ -116,6 +120,7 @@ pub(super) async fn open(
             .then(|| Duration::from_millis(u64::from(connect.keep_alive_s) * 1_500)),
         received_at: Instant::now(),
         received_bytes: 0,
+        traffic: Traffic::default(),
         pause: None,
         queues: None,
         publisher: None,
@@ -125,6 +130,7 @@ pub(super) async fn open(
         subscriptions: Subscriptions::new(&client_id, false, Vec::new()),
         member: None,
         replays: VecDeque::new(),
+        reports_at: None,
         outbound: Outbound::resumed(window(mqtt, &connect), Saved::default()).0,
         client_id: client_id.into(),
         client,
@@ -258,7 +264,7 @@ async fn identify(
         .log_in(origin, "mqtt", claim)
         .await
         .ok_or_else(wrong)?;
-    login.client_id = Some(names::swap(&client_id).into());
+    login.client_id = Some(names::in_permissions(&client_id).into());
     let image = front.metadata.image();
     let by_certificate = matches!(claim, Claim::Certificate(_))
         .then(|| mapped(&image, "mqtt_default_vhosts", &login.name));
@@ -366,7 +372,20 @@ impl Connection {
         self.revocation
             .renew(&self.client, auth.data.as_deref().unwrap_or_default())
             .await?;
-        self.review_access()?;
+        let (wills, client) = (&self.mqtt.wills, &self.client);
+        if self
+            .token_will
+            .take_if(|will| !wills.is_allowed(client, will))
+            .is_some()
+        {
+            self.has_lost_will = true;
+            let discard = Command::DiscardWill {
+                connection: self.number,
+            };
+            let discarding = self.mqtt.sessions.ask(&self.key, discard);
+            timeout(self.client.front.config.operation_timeout, discarding).await?;
+        }
+        self.review_access().await?;
         self.encoder
             .auth(Reason::SUCCESS, TOKEN_METHOD, None, self.output.buffer());
         Ok(())

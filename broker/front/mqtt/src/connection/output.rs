@@ -3,11 +3,14 @@
 //! A large payload is not copied whole. It goes out piece by piece, so that many subscribers share its memory.
 
 use std::io;
+use std::sync::Arc;
 
 use broker_net::socket::Socket;
 use broker_queue::Delivery;
 use bytes::{Bytes, BytesMut};
 use tokio::time::Instant;
+
+use crate::fanout::Fanned;
 
 /// No message is added beyond this, and a longer payload is a large one.
 const MESSAGES_BYTES_MAX: usize = 64 << 10;
@@ -20,12 +23,15 @@ pub(super) struct Output {
     head: BytesMut,
     large: Option<Box<Large>>,
     pub(super) sent_bytes: u64,
+    packets: u64,
 }
 
 struct Large {
     rest: Bytes,
     /// Keeps the payload counted in the memory of the queues.
     _delivery: Option<Delivery>,
+    /// Keeps the payload counted in the memory of the inboxes.
+    fanned: Option<Arc<Fanned>>,
     after: BytesMut,
     moved_at: Instant,
     /// Set for a retained message.
@@ -35,6 +41,16 @@ struct Large {
 impl Output {
     /// Where the next packet goes.
     pub(super) fn buffer(&mut self) -> &mut BytesMut {
+        self.packets += 1;
+        self.tail()
+    }
+
+    /// The packets since the last call.
+    pub(super) fn take_packet_count(&mut self) -> u64 {
+        std::mem::take(&mut self.packets)
+    }
+
+    fn tail(&mut self) -> &mut BytesMut {
         self.large
             .as_mut()
             .map_or(&mut self.head, |large| &mut large.after)
@@ -47,16 +63,24 @@ impl Output {
         is_retained: bool,
     ) {
         if payload.len() <= MESSAGES_BYTES_MAX || self.large.is_some() {
-            return self.buffer().extend_from_slice(payload);
+            return self.tail().extend_from_slice(payload);
         }
         let large = Large {
             rest: payload.clone(),
             _delivery: delivery.cloned(),
+            fanned: None,
             after: BytesMut::new(),
             moved_at: Instant::now(),
             loaded_at: is_retained.then(Instant::now),
         };
         self.large = Some(Box::new(large));
+    }
+
+    /// Follows [`Self::push_payload`] for a message of the fan-out.
+    pub(super) fn hold(&mut self, fanned: Arc<Fanned>) {
+        if let Some(large) = &mut self.large {
+            large.fanned.get_or_insert(fanned);
+        }
     }
 
     /// The bytes of messages that it takes now.

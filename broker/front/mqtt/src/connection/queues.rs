@@ -2,7 +2,7 @@
 //!
 //! Nothing is written that is there already, so a session that resumes unchanged writes no metadata.
 
-use std::collections::VecDeque;
+use std::collections::{HashMap, HashSet, VecDeque};
 use std::sync::Arc;
 
 use amqp_wire::method::queue::Declare;
@@ -11,14 +11,15 @@ use broker_queue::{ChannelId, Consumer, Delivery, Events, Outcome, Receipt, Sess
 use broker_vhost::topology::{self, BindingRequest};
 use broker_vhost::{Metrics, consumer};
 use futures::future::try_join_all;
+use machine::metadata::command::Command;
 use machine::metadata::image::{Binding, Destination, Queue};
 use mqtt_wire::{Reason, Violation};
 use tokio::time::Instant;
 
 use super::end::violation;
 use super::{Connection, REST_AFTER};
-use crate::names;
 use crate::subscriptions::{Source, Subscription};
+use crate::{names, statistics};
 
 const EXPIRES: &str = "x-expires";
 
@@ -40,6 +41,8 @@ pub(super) struct QueueSession {
     pub(super) acknowledged: Vec<Receipt>,
     /// Deliveries that have had their PUBREC. They are acknowledged when the session is saved.
     pub(super) received: Vec<Receipt>,
+    /// `pending` has redelivered messages, which another session may have taken.
+    pub(super) has_returns: bool,
     has_consumed: bool,
 }
 
@@ -88,6 +91,7 @@ impl Connection {
                 pending: VecDeque::new(),
                 acknowledged: Vec::new(),
                 received: Vec::new(),
+                has_returns: false,
                 has_consumed: false,
             })
         })
@@ -119,6 +123,10 @@ impl Connection {
         &mut self,
         subscriptions: &[Subscription],
     ) -> Result<(), Violation> {
+        if subscriptions.iter().any(Subscription::wants_statistics) {
+            self.reports_at
+                .get_or_insert_with(|| Instant::now() + statistics::INTERVAL);
+        }
         let filters = |source| {
             let of_source = subscriptions
                 .iter()
@@ -153,9 +161,7 @@ impl Connection {
             let queue = self
                 .find_or_declare(&names::group_queue(group, filter), Some(expiry_s))
                 .await?;
-            if expiry_ms(&queue)
-                .is_some_and(|present| expires_ms(expiry_s).is_none_or(|wanted| wanted > present))
-            {
+            if self.extends_group(&queue) {
                 self.set_expiry(&queue, expiry_s).await?;
             }
             self.bind(&queue, &[filter]).await?;
@@ -168,12 +174,25 @@ impl Connection {
         Ok(())
     }
 
+    /// Whether this connection gives the lasting queue of its session another expiry.
+    pub(super) fn changes_expiry(&self, queue: &Queue) -> bool {
+        queue.exclusive.is_none()
+            && self.expiry_s > 0
+            && expiry_ms(queue) != expires_ms(self.expiry_s)
+    }
+
+    /// Whether this connection gives the queue of a group a longer expiry.
+    pub(super) fn extends_group(&self, queue: &Queue) -> bool {
+        let wanted = expires_ms(self.expiry_s.max(GROUP_EXPIRY_S_MIN));
+        expiry_ms(queue).is_some_and(|present| wanted.is_none_or(|wanted| wanted > present))
+    }
+
     /// Gives up what only these former subscriptions have needed.
     pub(super) async fn withdraw(&mut self, former: &[Subscription]) -> Result<(), Violation> {
         let present = &self.subscriptions;
-        self.member.take_if(|member| {
-            !member.retain(|filter| present.of(Source::FanOut).any(|of| *of.filter == *filter))
-        });
+        let fanned: HashSet<&str> = present.of(Source::FanOut).map(|of| &*of.filter).collect();
+        self.member
+            .take_if(|member| !member.retain(|filter| fanned.contains(filter)));
         if let Some(queues) = &mut self.queues {
             let is_left = |of: &mut Consuming| {
                 of.shared
@@ -191,24 +210,42 @@ impl Connection {
         let queued = former
             .iter()
             .filter(|of| present.source(of) == Source::SessionQueue);
-        let mut keys: Vec<String> = queued.map(|of| names::binding_key(&of.filter)).collect();
-        for kept in present
-            .of(Source::SessionQueue)
-            .map(|of| names::binding_key(&of.filter))
-        {
-            keys.retain(|key| *key != kept);
-        }
-        let bindings = self.bindings_of(&queue);
-        let unused = bindings
-            .iter()
-            .filter(|binding| keys.iter().any(|key| **key == *binding.routing_key));
-        let unbinds: Vec<_> = unused
-            .map(|binding| topology::unbind(client, BindingRequest::from(&**binding)))
+        let mut keys: HashMap<String, bool> = queued
+            .map(|of| (names::binding_key(&of.filter), of.is_suspended))
             .collect();
-        if !try_join_all(unbinds).await.map_err(violation)?.is_empty() {
+        for kept in present.of(Source::SessionQueue) {
+            keys.remove(&names::binding_key(&kept.filter));
+        }
+        let (bindings, mut unbinds) = (self.bindings_of(&queue), Vec::new());
+        for binding in &bindings {
+            if let Some(is_suspended) = keys.get(&*binding.routing_key) {
+                unbinds.push(self.unbind(BindingRequest::from(&**binding), *is_suspended));
+            }
+        }
+        if !try_join_all(unbinds).await?.is_empty() {
             client.front.metadata.await_others().await;
         }
         Ok(())
+    }
+
+    /// The broker removes the binding of a suspended subscription itself, because the user has no right to its key.
+    async fn unbind(&self, request: BindingRequest, is_suspended: bool) -> Result<(), Violation> {
+        if !is_suspended {
+            return topology::unbind(&self.client, request)
+                .await
+                .map_err(violation);
+        }
+        let command = Command::Unbind {
+            vhost: self.client.vhost.to_string(),
+            source: request.source,
+            destination: request.destination,
+            routing_key: request.routing_key,
+            arguments: request.arguments,
+        };
+        let submitted = self.client.front.metadata.submit(command).await;
+        submitted
+            .map(drop)
+            .map_err(|error| violation(topology::Error::from(error)))
     }
 
     /// Has the queue deleted when it has had no consumer for so long.
@@ -276,9 +313,13 @@ impl Connection {
     }
 
     async fn bind(&self, queue: &Queue, filters: &[&str]) -> Result<(), Violation> {
-        let bound = self.bindings_of(queue);
+        let bindings = self.bindings_of(queue);
+        let bound: HashSet<&str> = bindings
+            .iter()
+            .map(|binding| &*binding.routing_key)
+            .collect();
         let keys = filters.iter().map(|filter| names::binding_key(filter));
-        let missing = keys.filter(|key| bound.iter().all(|binding| *binding.routing_key != **key));
+        let missing = keys.filter(|key| !bound.contains(key.as_str()));
         let request = |routing_key| BindingRequest {
             source: self.mqtt.config.exchange.to_string(),
             destination: Destination::Queue(queue.name.clone()),

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use broker_vhost::access::Resource;
+use broker_vhost::access::{Denied, Resource};
 use broker_vhost::outage::Outage;
 use machine::metadata::image::Queue;
 
@@ -18,8 +18,8 @@ use super::{Connection, End, login};
 use crate::inbound::Inbound;
 use crate::names;
 use crate::outbound::Outbound;
-use crate::sessions::{Command, InFlight, Owner, Previous, Reply};
-use crate::subscriptions::{Subscription, Subscriptions};
+use crate::sessions::{Claim, Command, InFlight, Owner, Previous, Reply, Will};
+use crate::subscriptions::{Standing, Subscription, Subscriptions};
 
 /// A CONNECT that has failed after the login.
 pub(super) struct Refusal {
@@ -60,42 +60,15 @@ impl Connection {
         undo: &mut Option<Command>,
     ) -> Result<(), End> {
         self.await_current_image().await?;
-        // A client without the right to a session's queue must not end that session's connection.
-        if let Some(queue) = self.session_queue() {
-            let action = if connect.clean_start {
-                Action::Configure
-            } else {
-                Action::Read
-            };
-            self.client
-                .may(action, Resource::Queue(&queue.name))
-                .map_err(violation)?;
-        }
-        let will = match &connect.will {
-            Some(will) => {
-                Some(Box::pin(self.mqtt.wills.accept(&self.client, &self.client_id, will)).await)
-            }
-            None => None,
-        };
-        let (clean_start, expiry_s) = (connect.clean_start, self.expiry_s);
-        let command = |is_forced| Command::Connect {
-            owner,
-            clean_start,
-            expiry_s,
-            will: will.clone(),
-            is_forced,
-        };
+        self.check_session_queue(connect.clean_start)
+            .map_err(violation)?;
         let connection = self.number;
         *undo = Some(Command::Withdraw { connection });
-        let previous = match self.mqtt.sessions.connect(&self.key, command).await {
-            Reply::Connected(previous) => previous,
-            Reply::Full => return Err(End::sessions_full()),
-            _ => return Err(End::evicted(true)),
-        };
+        let (previous, standing) = self.claim_session(connect, owner).await?;
         // The former owner may have changed the queue until now.
         self.await_current_image().await?;
         let was_recorded = matches!(previous, Previous::Resumed { .. });
-        let Some((subscriptions, in_flight)) = self.recover(previous) else {
+        let Some((mut subscriptions, in_flight)) = self.recover(previous) else {
             *undo = Some(Command::Disconnect {
                 connection,
                 expiry_s: 0,
@@ -106,8 +79,13 @@ impl Connection {
             self.accept(connect, false);
             return Ok(());
         };
+        let standing = if was_recorded {
+            standing
+        } else {
+            Standing::Unknown
+        };
+        self.suspend_denied(&mut subscriptions, standing)?;
         self.subscriptions = Subscriptions::new(&self.client_id, true, subscriptions);
-        self.check_subscriptions()?;
         if !was_recorded && !self.subscriptions.all.is_empty() {
             self.save(Some(self.subscriptions.all.clone()), None)
                 .await?;
@@ -116,8 +94,10 @@ impl Connection {
         (self.outbound, releases) =
             Outbound::resumed(login::window(&self.mqtt, connect), in_flight.sent);
         self.inbound = Inbound::resumed(in_flight.received);
-        self.provide(&self.subscriptions.all.clone()).await?;
+        let active: Vec<_> = self.subscriptions.active().cloned().collect();
+        self.provide(&active).await?;
         self.delete_imported_queue().await?;
+        self.resume_replays(in_flight.replays).await;
         self.accept(connect, true);
         for packet_id in releases {
             self.encoder.ack(
@@ -129,6 +109,108 @@ impl Connection {
             );
         }
         Ok(())
+    }
+
+    /// Makes this connection the owner. A client that has no right to the session leaves it and its owner untouched.
+    async fn claim_session(
+        &mut self,
+        connect: &Connect,
+        owner: Owner,
+    ) -> Result<(Previous, Standing), End> {
+        let will = match &connect.will {
+            Some(will) => {
+                Some(Box::pin(self.mqtt.wills.accept(&self.client, &self.client_id, will)).await)
+            }
+            None => None,
+        };
+        let relies_on_token = |will: &&Will| self.renews_token && will.allowed_by_token.is_some();
+        self.token_will = will.as_ref().filter(relies_on_token).cloned().map(Box::new);
+        let user =
+            (self.mqtt.stores_session_details()).then(|| Box::from(self.client.user.as_str()));
+        let (clean_start, expiry_s) = (connect.clean_start, self.expiry_s);
+        let mut standing = if user.is_some() {
+            Standing::Own
+        } else {
+            Standing::Unknown
+        };
+        let mut is_checked = false;
+        loop {
+            let command = |is_forced| Command::Connect {
+                owner,
+                clean_start,
+                expiry_s,
+                will: will.clone(),
+                is_forced,
+                claim: Some(Claim {
+                    user: user.clone(),
+                    is_checked,
+                }),
+            };
+            match self.mqtt.sessions.connect(&self.key, command).await {
+                Reply::Connected(previous) => return Ok((previous, standing)),
+                Reply::Foreign {
+                    has_user,
+                    mut subscriptions,
+                } => {
+                    standing = if has_user {
+                        Standing::OfAnotherUser
+                    } else {
+                        Standing::Unknown
+                    };
+                    if has_user {
+                        // The name of the queue stands for a session that has none.
+                        let queue = names::session_queue(&self.client_id);
+                        let action = if clean_start {
+                            Action::Configure
+                        } else {
+                            Action::Read
+                        };
+                        self.client
+                            .may(action, Resource::Queue(&queue))
+                            .map_err(violation)?;
+                    }
+                    self.suspend_denied(&mut subscriptions, standing)?;
+                    is_checked = true;
+                }
+                Reply::Full => return Err(End::sessions_full()),
+                _ => return Err(End::evicted(true)),
+            }
+        }
+    }
+
+    /// The rights that the CONNECT will need on the session's queue.
+    fn check_session_queue(&self, clean_start: bool) -> Result<(), Denied> {
+        let Some(queue) = self.session_queue() else {
+            return Ok(());
+        };
+        if !clean_start {
+            self.client.may_consume(&queue)?;
+        }
+        match clean_start || self.changes_expiry(&queue) {
+            true => self
+                .client
+                .may(Action::Configure, Resource::Queue(&queue.name)),
+            false => Ok(()),
+        }
+    }
+
+    /// Fails with the first denial if the client may not resume the session without those subscriptions.
+    fn suspend_denied(
+        &self,
+        subscriptions: &mut [Subscription],
+        standing: Standing,
+    ) -> Result<(), Violation> {
+        let mut first = None;
+        for subscription in &mut *subscriptions {
+            if let Err(denied) = self.may_resume(subscription) {
+                subscription.is_suspended = true;
+                first.get_or_insert(denied);
+            }
+        }
+        match first.filter(|_| !standing.admits(subscriptions)) {
+            Some(denied) => Err(violation(denied)),
+            None => Ok(()),
+        }
     }
 
     /// A stale image could lack the session's queue.

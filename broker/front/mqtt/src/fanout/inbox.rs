@@ -1,4 +1,4 @@
-//! The messages with QoS 0 that wait for one connection. A slow subscriber loses its oldest.
+//! The messages with QoS 0 that wait for one connection. A subscriber that does not take its output loses its oldest.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -13,7 +13,7 @@ use crate::message::Arrived;
 /// The memory overhead of a message.
 const MESSAGE_BYTES: usize = 256;
 
-/// The limit of one inbox while all inboxes together are over their limit.
+/// The limit of one inbox while memory is short. A longer message is a large one.
 const SHORT_ROOM_BYTES: usize = 64 << 10;
 
 /// One message for all its subscribers.
@@ -22,18 +22,59 @@ pub(crate) struct Fanned {
     charge: MemoryCharge,
 }
 
+/// What the connection of an inbox waits for.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Reader {
+    /// Only for its turn. It loses no message to a later one, because the fan-out waits for it.
+    Ready,
+    /// For the cluster. The inbox bounds the number of its messages.
+    #[default]
+    Busy,
+    /// For its client. The inbox bounds the bytes of its messages, apart from the largest.
+    Stalled,
+}
+
+/// The limits that hold for one message.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Room {
+    inbox_bytes_max: usize,
+    memory: Memory,
+}
+
+/// The memory of all inboxes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Memory {
+    Plenty,
+    /// Half is used. The rest is for the readers that are ready.
+    Scarce,
+    UsedUp,
+}
+
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(super) struct Put {
+    pub(super) dropped: u64,
+    /// The caller awaits [`Inbox::relieved`] before it puts the next message.
+    pub(super) is_crowded: bool,
+}
+
 #[derive(Default)]
 pub(crate) struct Inbox {
     waiting: Mutex<Waiting>,
     changed: Notify,
+    relieved: Notify,
 }
 
 #[derive(Default)]
 struct Waiting {
     messages: VecDeque<Arc<Fanned>>,
     bytes: usize,
+    /// Of the largest message, if that is a large one.
+    largest_bytes: usize,
+    /// The fan-out waits until the inbox has at most so many bytes.
+    awaited_bytes: Option<usize>,
     /// The position of the last message, which several filters may match.
     last_position: Option<u64>,
+    reader: Reader,
     is_closed: bool,
 }
 
@@ -44,57 +85,154 @@ impl Fanned {
         Arc::new(Self { arrived, charge })
     }
 
-    /// The bytes that an inbox may hold with this message. `None` if no inbox takes it.
-    pub(super) fn room(&self, inbox_bytes_max: usize, total_max: usize) -> Option<usize> {
-        let others = self.charge.total() - self.charge.own();
-        if others <= total_max {
-            return Some(inbox_bytes_max);
+    pub(super) fn room(&self, inbox_bytes_max: usize, total_max: usize) -> Room {
+        let memory = match self.charge.total() - self.charge.own() {
+            others if others <= total_max / 2 => Memory::Plenty,
+            others if others <= total_max => Memory::Scarce,
+            _ => Memory::UsedUp,
+        };
+        Room {
+            inbox_bytes_max,
+            memory,
         }
-        (self.charge.own() <= SHORT_ROOM_BYTES).then_some(inbox_bytes_max.min(SHORT_ROOM_BYTES))
+    }
+
+    /// 0 unless it is a large message.
+    fn large_bytes(&self) -> usize {
+        let bytes = self.charge.own();
+        if bytes > SHORT_ROOM_BYTES { bytes } else { 0 }
+    }
+}
+
+impl Waiting {
+    fn pop(&mut self) -> Option<Arc<Fanned>> {
+        let oldest = self.messages.pop_front()?;
+        self.bytes -= oldest.charge.own();
+        if oldest.charge.own() == self.largest_bytes {
+            self.largest_bytes = self
+                .messages
+                .iter()
+                .map(|of| of.large_bytes())
+                .max()
+                .unwrap_or(0);
+        }
+        Some(oldest)
+    }
+
+    /// Drops the oldest messages beyond the reader's limit, but never the newest. Returns their number.
+    fn shed(&mut self, bytes_max: usize, is_short: bool) -> u64 {
+        let is_over = |of: &Self| match of.reader {
+            Reader::Ready => false,
+            _ if is_short => of.bytes > bytes_max,
+            Reader::Busy => of.messages.len() > bytes_max / MESSAGE_BYTES,
+            Reader::Stalled => of.bytes - of.largest_bytes > bytes_max,
+        };
+        let mut dropped = 0;
+        while self.messages.len() > 1 && is_over(self) {
+            self.pop();
+            dropped += 1;
+        }
+        dropped
     }
 }
 
 impl Inbox {
-    /// An empty inbox takes a message of any size. Returns the number of messages that were dropped.
-    pub(super) fn put(&self, fanned: &Arc<Fanned>, position: u64, room: Option<usize>) -> u64 {
+    pub(super) fn put(&self, fanned: &Arc<Fanned>, position: u64, room: Room) -> Put {
         let mut waiting = self.waiting.lock();
         if waiting.last_position.replace(position) == Some(position) {
-            return 0;
+            return Put::default();
         }
-        let Some(room) = room else {
-            return 1;
+        let is_ready = waiting.reader == Reader::Ready;
+        let is_short =
+            room.memory == Memory::UsedUp || (room.memory == Memory::Scarce && !is_ready);
+        if is_short && fanned.large_bytes() > 0 {
+            return Put {
+                dropped: 1,
+                is_crowded: false,
+            };
+        }
+        let bytes_max = match is_short {
+            true => room.inbox_bytes_max.min(SHORT_ROOM_BYTES),
+            false => room.inbox_bytes_max,
         };
-        let (was_empty, mut dropped) = (waiting.messages.is_empty(), 0);
+        let was_empty = waiting.messages.is_empty();
         waiting.bytes += fanned.charge.own();
-        while waiting.bytes > room
-            && let Some(oldest) = waiting.messages.pop_front()
-        {
-            waiting.bytes -= oldest.charge.own();
-            dropped += 1;
-        }
+        waiting.largest_bytes = waiting.largest_bytes.max(fanned.large_bytes());
         waiting.messages.push_back(fanned.clone());
+        let dropped = waiting.shed(bytes_max, is_short);
+        let is_crowded = is_ready && waiting.bytes > bytes_max;
+        waiting.awaited_bytes = is_crowded.then_some(bytes_max);
         drop(waiting);
         if was_empty {
             self.changed.notify_one();
         }
-        dropped
+        Put {
+            dropped,
+            is_crowded,
+        }
     }
 
     /// The oldest messages, up to the one that passes `bytes_max`.
     pub(crate) fn take(&self, bytes_max: usize) -> VecDeque<Arc<Fanned>> {
         let mut waiting = self.waiting.lock();
+        let mut taken = VecDeque::new();
         if waiting.bytes <= bytes_max {
-            waiting.bytes = 0;
-            return std::mem::take(&mut waiting.messages);
+            (waiting.bytes, waiting.largest_bytes) = (0, 0);
+            taken = std::mem::take(&mut waiting.messages);
         }
-        let (mut taken, left) = (VecDeque::new(), waiting.bytes - bytes_max);
+        let left = waiting.bytes.saturating_sub(bytes_max);
         while waiting.bytes > left
-            && let Some(oldest) = waiting.messages.pop_front()
+            && let Some(oldest) = waiting.pop()
         {
-            waiting.bytes -= oldest.charge.own();
             taken.push_back(oldest);
         }
+        if waiting.messages.is_empty() {
+            waiting.messages = VecDeque::new();
+        }
+        self.relieve(&mut waiting);
         taken
+    }
+
+    pub(crate) fn set_reader(&self, reader: Reader) {
+        let mut waiting = self.waiting.lock();
+        waiting.reader = reader;
+        self.relieve(&mut waiting);
+    }
+
+    /// A stalled reader stays stalled.
+    pub(crate) fn note_busy(&self) {
+        let mut waiting = self.waiting.lock();
+        if waiting.reader == Reader::Ready {
+            waiting.reader = Reader::Busy;
+            self.relieve(&mut waiting);
+        }
+    }
+
+    /// Applies the limit to the messages that came before the reader stalled. Returns the number that were dropped.
+    pub(crate) fn trim(&self, bytes_max: usize) -> u64 {
+        self.waiting.lock().shed(bytes_max, false)
+    }
+
+    fn relieve(&self, waiting: &mut Waiting) {
+        let (bytes, is_ready) = (waiting.bytes, waiting.reader == Reader::Ready);
+        if waiting
+            .awaited_bytes
+            .take_if(|awaited| !is_ready || bytes <= *awaited)
+            .is_some()
+        {
+            self.relieved.notify_one();
+        }
+    }
+
+    /// Waits until a crowded inbox has room, or its reader is no longer ready. Cancel-safe.
+    pub(super) async fn relieved(&self) {
+        while self.is_crowded() {
+            self.relieved.notified().await;
+        }
+    }
+
+    fn is_crowded(&self) -> bool {
+        self.waiting.lock().awaited_bytes.is_some()
     }
 
     /// Waits until it has a message or is closed. Cancel-safe.
@@ -143,15 +281,46 @@ mod tests {
         )
     }
 
+    const LARGE: usize = 2 << 20;
+
+    fn inbox(reader: Reader) -> Inbox {
+        let inbox = Inbox::default();
+        inbox.set_reader(reader);
+        inbox
+    }
+
+    fn room(inbox_bytes_max: usize, memory: Memory) -> Room {
+        Room {
+            inbox_bytes_max,
+            memory,
+        }
+    }
+
+    /// The sizes of the payloads that the reader gets.
+    fn kept(reader: Reader, memory: Memory, sizes: &[usize]) -> Vec<usize> {
+        let (inbox, total) = (inbox(reader), Arc::default());
+        for (position, size) in (0..).zip(sizes) {
+            inbox.put(
+                &fanned(vec![0; *size], &total),
+                position,
+                room(1 << 20, memory),
+            );
+        }
+        let taken = inbox.take(usize::MAX);
+        taken
+            .iter()
+            .map(|of| of.arrived.message.payload.len())
+            .collect()
+    }
+
     #[test]
     fn a_full_inbox_drops_its_oldest_and_takes_each_message_once() {
-        let (inbox, total) = (Inbox::default(), Arc::default());
+        let (inbox, total) = (inbox(Reader::Stalled), Arc::default());
+        let room = room(2 * (MESSAGE_BYTES + 1), Memory::Plenty);
         let put = |number: u8| {
-            inbox.put(
-                &fanned(vec![number], &total),
-                number.into(),
-                Some(2 * (MESSAGE_BYTES + 1)),
-            )
+            inbox
+                .put(&fanned(vec![number], &total), number.into(), room)
+                .dropped
         };
         assert_eq!([1, 2, 2, 3].map(put), [0, 0, 0, 1]);
         let taken = [1, usize::MAX].map(|bytes| {
@@ -166,14 +335,62 @@ mod tests {
     }
 
     #[test]
+    fn only_a_stalled_reader_loses_a_large_message_and_only_to_another() {
+        let sizes = [1, LARGE, 2, LARGE + 1, 3];
+        assert_eq!(kept(Reader::Ready, Memory::Plenty, &sizes), sizes);
+        assert_eq!(kept(Reader::Busy, Memory::Plenty, &sizes), sizes);
+        assert_eq!(
+            kept(Reader::Stalled, Memory::Plenty, &sizes[..3]),
+            sizes[..3]
+        );
+        assert_eq!(kept(Reader::Stalled, Memory::Plenty, &sizes), sizes[2..]);
+    }
+
+    #[test]
+    fn a_busy_reader_keeps_a_bounded_number() {
+        assert_eq!(kept(Reader::Busy, Memory::Plenty, &[0; 5_000]).len(), 4_096);
+    }
+
+    #[test]
+    fn a_crowded_inbox_holds_the_fan_out_only_while_its_reader_is_ready() {
+        let reliefs: [fn(&Inbox); 3] = [
+            |inbox| drop(inbox.take(1)),
+            |inbox| inbox.set_reader(Reader::Stalled),
+            Inbox::note_busy,
+        ];
+        for relief in reliefs {
+            let (inbox, large) = (
+                inbox(Reader::Ready),
+                fanned(vec![0; LARGE], &Arc::default()),
+            );
+            assert!(
+                inbox
+                    .put(&large, 0, room(1 << 20, Memory::Plenty))
+                    .is_crowded
+            );
+            inbox.set_reader(Reader::Ready);
+            assert!(inbox.is_crowded());
+            relief(&inbox);
+            assert!(!inbox.is_crowded());
+        }
+    }
+
+    #[test]
     fn a_broker_that_holds_too_much_keeps_only_small_messages() {
         let total = Arc::default();
-        let large = fanned(vec![0; 1 << 20], &total);
-        assert_eq!(large.room(1 << 20, 1_000), Some(1 << 20));
+        let large = fanned(vec![0; LARGE], &total);
+        assert_eq!(large.room(1 << 20, 1_000).memory, Memory::Plenty);
+        let memory = |total_max| fanned(vec![0], &total).room(1 << 20, total_max).memory;
         assert_eq!(
-            fanned(vec![0], &total).room(1 << 20, 1_000),
-            Some(SHORT_ROOM_BYTES)
+            [LARGE + 1_000, 1_000].map(memory),
+            [Memory::Scarce, Memory::UsedUp]
         );
-        assert_eq!(fanned(vec![0; 1 << 20], &total).room(1 << 20, 1_000), None);
+        let sizes = [40_000, LARGE, 40_001];
+        assert_eq!(kept(Reader::Ready, Memory::Scarce, &sizes), sizes);
+        assert_eq!(kept(Reader::Stalled, Memory::Scarce, &sizes), [40_001]);
+        assert_eq!(
+            kept(Reader::Ready, Memory::UsedUp, &sizes),
+            [40_000, 40_001]
+        );
     }
 }

@@ -10,6 +10,7 @@ use bytes::Bytes;
 use model::Offset;
 use model::batch::Record;
 use mqtt_wire::{Qos, topic};
+use serde::{Deserialize, Serialize};
 
 use super::record;
 
@@ -34,7 +35,7 @@ struct Entry {
 }
 
 /// A filter, and how far the search for it has come.
-#[derive(Debug)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Search {
     pub(crate) filter: Box<str>,
     /// The caller sets it to the topic of each message that it has dealt with.

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use crate::outbound;
+use crate::retained::Search;
 use crate::subscriptions::Subscription;
 
 /// The key of a session. A client id has no NUL.
@@ -42,7 +43,7 @@ pub(crate) struct Owner {
 pub(crate) struct Will {
     /// The will is published with the rights that this user has by then.
     pub(crate) author: Author,
-    /// Set if only the user's token allowed the will at CONNECT: the Kafka topics that it reached then.
+    /// Set if only the user's token allowed the will at CONNECT: the Kafka topics for which it needed the token.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) allowed_by_token: Option<Vec<TopicId>>,
     pub(crate) topic: String,
@@ -55,11 +56,23 @@ pub(crate) struct Will {
     pub(crate) payload: String,
 }
 
-/// The unfinished exchanges of QoS 2.
+/// The unfinished exchanges that the queue of the session does not hold.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct InFlight {
     pub(crate) received: Vec<u16>,
     pub(crate) sent: outbound::Saved,
+    /// The retained messages that subscriptions have still to get. Needs level 11.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) replays: Vec<Search>,
+}
+
+/// Who asks for a session. A broker of an older release neither sends nor reads it.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Claim {
+    /// `None` below level 11.
+    pub(crate) user: Option<Box<str>>,
+    /// The client's broker has had [`Reply::Foreign`], and has found that the user may take the session.
+    pub(crate) is_checked: bool,
 }
 
 /// Each command is safe to repeat.
@@ -72,6 +85,7 @@ pub(crate) enum Command {
         will: Option<Will>,
         /// Without this flag, a session that has an owner is answered with [`Reply::InUse`].
         is_forced: bool,
+        claim: Option<Claim>,
     },
     /// Replaces the parts that are given.
     Save {
@@ -95,6 +109,10 @@ pub(crate) enum Command {
     Withdraw {
         connection: u64,
     },
+    /// Which of these messages of groups a session of the key's partition has taken. Needs level 11.
+    FindTaken {
+        marks: Vec<u64>,
+    },
     /// This command and the next come from the coordinator itself.
     WillHandedOver,
     WillSent {
@@ -106,7 +124,14 @@ pub(crate) enum Command {
 pub(crate) enum Reply {
     Connected(Previous),
     InUse(Owner),
+    /// The session is not known to be that of the [`Claim`]'s user. Nothing has changed.
+    Foreign {
+        has_user: bool,
+        /// Empty for a clean start.
+        subscriptions: Vec<Subscription>,
+    },
     Done,
+    Taken(Vec<u64>),
     /// The connection does not own the session.
     Fenced,
     /// The coordinator has no room for it.
@@ -153,6 +178,6 @@ impl Registration {
 
 impl InFlight {
     pub(crate) fn is_empty(&self) -> bool {
-        self.received.is_empty() && self.sent.is_empty()
+        self.received.is_empty() && self.sent.is_empty() && self.replays.is_empty()
     }
 }

@@ -53,6 +53,8 @@ pub(super) struct Table {
     due_wills: BTreeMap<(Arc<str>, u64), Part>,
     by_registration: BTreeMap<Registration, BTreeSet<Arc<str>>>,
     deadlines: BTreeSet<(i64, Arc<str>)>,
+    /// The sessions that have marks of shared messages.
+    sharing: BTreeSet<Arc<str>>,
     lasting: usize,
     /// No session expires in a restored cluster that is held.
     pub(super) is_held: bool,
@@ -68,6 +70,8 @@ struct Session {
     head: Head,
     subscriptions: Part,
     in_flight: Part,
+    /// Decoded from `in_flight`.
+    shared_marks: Box<[u64]>,
     will: Part,
     /// The delayed will that the last CONNECT has cancelled, and its time. It counts again if that CONNECT fails.
     cancelled_will: Option<Box<(Part, i64)>>,
@@ -78,6 +82,9 @@ struct Head {
     owner: Option<Owner>,
     /// The number of the last owner.
     connection: u64,
+    /// The user of the last owner. Needs level 11.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    user: Option<Box<str>>,
     /// Whether the owner resumed the session, kept for a repeated CONNECT. `None`: there was no record.
     is_resumed: Option<bool>,
     /// The session began without a record, and has saved no subscriptions yet.
@@ -104,8 +111,10 @@ impl Session {
     fn bytes(&self, key: &str) -> usize {
         SESSION_BYTES
             + key.len()
+            + self.head.user.as_deref().map_or(0, str::len)
             + self.subscriptions.len()
             + self.in_flight.len()
+            + size_of_val(&*self.shared_marks)
             + self.will.len()
     }
 
@@ -132,6 +141,7 @@ impl Table {
             due_wills: BTreeMap::new(),
             by_registration: BTreeMap::new(),
             deadlines: BTreeSet::new(),
+            sharing: BTreeSet::new(),
             lasting: 0,
             is_held: false,
             bytes: 0,
@@ -145,7 +155,10 @@ impl Table {
 
     /// Builds the indexes and sends the due wills. Call it after the last [`Self::load`].
     pub(super) fn lead(&mut self) {
-        for (key, session) in std::mem::take(&mut self.sessions) {
+        for (key, mut session) in std::mem::take(&mut self.sessions) {
+            if let Some(in_flight) = decode::<InFlight>(&session.in_flight) {
+                session.shared_marks = in_flight.sent.shared_marks.into();
+            }
             self.put(key, session);
         }
         for ((key, connection), will) in &self.due_wills {
@@ -175,7 +188,13 @@ impl Table {
                 expiry_s,
                 will,
                 is_forced,
+                claim,
             } => {
+                if let Some(claim) = &claim
+                    && let Some(reply) = self.answer_stranger(key, claim, clean_start, now_ms)
+                {
+                    return reply;
+                }
                 let will = will.as_ref().map(encode).unwrap_or_default();
                 if let Some(reply) =
                     self.answer_early(key, (owner, expiry_s), is_forced, will.len())
@@ -185,6 +204,7 @@ impl Table {
                 let head = Head {
                     owner: Some(owner),
                     connection: owner.connection,
+                    user: claim.and_then(|claim| claim.user),
                     expiry_s,
                     ..Head::default()
                 };
@@ -222,6 +242,12 @@ impl Table {
                     table.withdraw(key, session, now_ms);
                     Reply::Done
                 })
+            }
+            Command::FindTaken { marks } => {
+                let asked = BTreeSet::from_iter(marks);
+                let sessions = self.sharing.iter().filter_map(|key| self.sessions.get(key));
+                let taken = sessions.flat_map(|session| session.shared_marks.iter().copied());
+                Reply::Taken(taken.filter(|mark| asked.contains(mark)).collect())
             }
             Command::WillHandedOver => Reply::Done,
             Command::WillSent { connection } => {
@@ -269,6 +295,7 @@ impl Table {
                 return Reply::Full;
             }
             self.set(IN_FLIGHT, key, &mut session.in_flight, part);
+            session.shared_marks = in_flight.sent.shared_marks.into();
         }
         Reply::Done
     }
@@ -322,6 +349,7 @@ impl Table {
     fn take(&mut self, key: &str) -> Option<Session> {
         let (key, session) = self.sessions.remove_entry(key)?;
         self.bytes -= session.bytes(&key);
+        self.sharing.remove(&key);
         self.lasting -= usize::from(session.head.expiry_s > 0);
         if let Some(owner) = session.head.owner
             && let Some(keys) = self.by_registration.get_mut(&owner.registration)
@@ -338,6 +366,9 @@ impl Table {
 
     fn put(&mut self, key: Arc<str>, session: Session) {
         self.bytes += session.bytes(&key);
+        if !session.shared_marks.is_empty() {
+            self.sharing.insert(key.clone());
+        }
         self.lasting += usize::from(session.head.expiry_s > 0);
         if let Some(owner) = session.head.owner {
             self.by_registration

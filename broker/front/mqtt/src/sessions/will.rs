@@ -14,6 +14,7 @@ use broker_vhost::outage::Outage;
 use broker_vhost::publisher::Publisher;
 use broker_vhost::topology::Client;
 use machine::metadata::image::Listener as Kind;
+use machine::routing::Routed;
 use mqtt_wire::Qos;
 use prometheus_client::metrics::counter::Counter;
 use tokio::sync::oneshot;
@@ -23,8 +24,7 @@ use tokio_util::sync::CancellationToken;
 use super::state::{Will, split};
 use crate::message::Message;
 use crate::retained::Retained;
-use crate::{names, scope};
-use model::TopicId;
+use crate::{SESSION_DETAILS_LEVEL, names, scope};
 
 /// The pause between attempts while this broker is cut off from the metadata.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
@@ -95,11 +95,20 @@ impl Wills {
         );
         if login.proof == Proof::Token
             && let Ok(stored) = self.author(&client.vhost, client_id, &will).await
-            && self.topics(&stored, &will).is_none()
+            && self.route(&stored, &will).is_none()
+            && let Some(routed) = self.route(client, &will)
         {
-            will.allowed_by_token = self.topics(client, &will);
+            // An older broker looks only at the list.
+            let needs_list = self.front.metadata.image().level < SESSION_DETAILS_LEVEL
+                || stored.may_write_topics(&routed).is_err();
+            will.allowed_by_token = Some(routed.topics().filter(|_| needs_list).collect());
         }
         will
+    }
+
+    /// Whether `client` may publish the will with the token that it has now.
+    pub(crate) fn is_allowed(&self, client: &Client, will: &Will) -> bool {
+        self.route(client, will).is_some()
     }
 
     /// Returns when the queues have answered, or when the will can never be sent.
@@ -121,7 +130,7 @@ impl Wills {
     /// The will's user, with the rights that it has without a token.
     async fn author(&self, vhost: &str, client_id: &str, will: &Will) -> Result<Client, String> {
         let mut login = self.front.security.log_in_as(&will.author).await?;
-        login.client_id = Some(names::swap(client_id).into());
+        login.client_id = Some(names::in_permissions(client_id).into());
         Ok(self.client(vhost, login, will.author.checks_acls))
     }
 
@@ -133,19 +142,13 @@ impl Wills {
         Client::new(self.front.clone(), origin, login, vhost.into())
     }
 
-    /// The Kafka topics that the will reaches now. `None` if `client` may not publish it.
-    fn topics(&self, client: &Client, will: &Will) -> Option<Vec<TopicId>> {
+    /// The queues that the will reaches now. `None` if `client` may not publish it.
+    fn route(&self, client: &Client, will: &Will) -> Option<Arc<Routed>> {
         let mut message = will.message();
         // At QoS 0 the route does not depend on the broker's lease.
         message.qos = Qos::AtMostOnce;
-        Some(
-            message
-                .route((client, &mut Publisher::new(client)), &self.exchange)
-                .ok()?
-                .to
-                .topics()
-                .collect(),
-        )
+        let routed = message.route((client, &mut Publisher::new(client)), &self.exchange);
+        Some(routed.ok()?.to)
     }
 
     /// A write that went on after the client's next CONNACK could replace the client's newer retained message.
@@ -187,10 +190,11 @@ impl Wills {
                 Login::trusted(&format!("the token of {}", client.user)),
                 false,
             );
-            if self
-                .topics(&token, will)
-                .is_some_and(|topics| topics.iter().all(|topic| allowed.contains(topic)))
-            {
+            let is_covered = |routed: Arc<Routed>| {
+                routed.topics().all(|topic| allowed.contains(&topic))
+                    || client.may_write_topics(&routed).is_ok()
+            };
+            if self.route(&token, will).is_some_and(is_covered) {
                 client = token;
             }
         }

@@ -85,3 +85,37 @@ fn a_message_for_the_queue_itself_or_with_a_matching_copy_is_delivered() {
     };
     assert_eq!(delivered(&all, &copied), [None, Some((1, vec![1]))]);
 }
+
+fn suspended(filter: &str) -> Subscription {
+    Subscription {
+        is_suspended: true,
+        ..subscription(filter, 1, 9)
+    }
+}
+
+#[test]
+fn a_suspended_subscription_delivers_nothing_from_any_exchange() {
+    let all = [subscription("a", 1, 1), suspended("+")];
+    assert_eq!(delivered(&all, &arrived("a")), [None, Some((1, vec![1]))]);
+    for is_by_filter in [true, false] {
+        let denied = Arrived {
+            is_by_filter,
+            ..arrived("b")
+        };
+        assert_eq!(delivered(&all, &denied), [None, None]);
+    }
+}
+
+#[test]
+fn only_its_own_user_resumes_a_session_without_any_right() {
+    let all = [subscription("a", 1, 1), suspended("b")];
+    let admitted = |standing: Standing| {
+        [&all[..0], &all[..1], &all[..], &all[1..]].map(|of| standing.admits(of))
+    };
+    assert_eq!(admitted(Standing::Own), [true; 4]);
+    assert_eq!(admitted(Standing::Unknown), [true, true, true, false]);
+    assert_eq!(
+        admitted(Standing::OfAnotherUser),
+        [true, true, false, false]
+    );
+}

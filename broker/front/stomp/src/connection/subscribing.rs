@@ -4,12 +4,11 @@ use std::sync::Arc;
 
 use amqp_wire::ReplyCode;
 use amqp_wire::method::queue::Declare;
-use broker_vhost::access::Resource;
+use broker_vhost::access::Subscribed;
 use broker_vhost::consumer::{self, Wanted};
 use broker_vhost::leaving::await_deletion;
 use broker_vhost::outage::Outage;
 use broker_vhost::topology::{self, BindingRequest, Client};
-use machine::access::Action;
 use machine::metadata::image::{self, Queue};
 use stomp_wire::{Destination, Frame};
 use tokio::time::timeout;
@@ -32,8 +31,8 @@ pub(super) struct Subscription {
     pub(super) tag: Tag,
     pub(super) queue: Arc<Queue>,
     pub(super) options: Options,
-    /// Its queue was declared and bound for it, so UNSUBSCRIBE may delete that.
-    is_bound: bool,
+    /// Set if its queue was declared and bound for it. UNSUBSCRIBE may then delete that queue.
+    pub(super) bound: Option<Subscribed>,
     /// The number of the receipt of its UNSUBSCRIBE, which follows its last delivery.
     pub(super) receipt: Option<u64>,
 }
@@ -51,16 +50,15 @@ impl Connection {
         let (exchange, key) = destination.address().unwrap_or_default();
         if exchange.is_empty() {
             self.declare_for(frame, &destination).await?;
-            return self.attach(tag, key, options, false).await;
+            return self.attach(tag, key, options, None).await;
         }
         // A subscription that will be refused must not cost a queue.
-        let (client, before) = (&self.client, self.client.vhost());
-        client
-            .may(Action::Read, Resource::Exchange(exchange))
-            .map_err(Error::of)?;
-        if let Some(source) = before.exchanges.get(exchange) {
-            (client.may_by_topic(&before, Action::Read, source, key)).map_err(Error::of)?;
-        }
+        let bound = Subscribed {
+            exchange: exchange.to_owned(),
+            key: key.to_owned(),
+        };
+        self.client.may_subscribe(&bound).map_err(Error::of)?;
+        let before = self.client.vhost();
         let queue = self
             .declare_for(frame, &destination)
             .await?
@@ -73,7 +71,7 @@ impl Connection {
         };
         let subscribed = async {
             // The consumer comes first: an auto-delete queue that never had one would stay.
-            self.attach(tag, &queue, options, true).await?;
+            self.attach(tag, &queue, options, Some(bound)).await?;
             let late = Outage::Binding { action: "add" };
             let binding = change(&self.client, late, topology::bind(&self.client, binding));
             self.framed.beside(&self.client.front, binding).await?
@@ -101,7 +99,7 @@ impl Connection {
             return Err(Error::new("No subscription found", detail));
         };
         let queue = subscription.queue.clone();
-        let deletes = subscription.is_bound && subscription::is_durable(frame);
+        let deletes = subscription.bound.is_some() && subscription::is_durable(frame);
         self.session.cancel(consumer);
         if deletes {
             self.delete(&queue.name, false).await?;
@@ -135,7 +133,7 @@ impl Connection {
             ..Declare::default()
         };
         let queue = self.declare(&declare).await?;
-        self.attach(tag, &queue, Options::default(), false).await?;
+        self.attach(tag, &queue, Options::default(), None).await?;
         Ok(queue)
     }
 
@@ -206,7 +204,7 @@ impl Connection {
         tag: Tag,
         queue: &str,
         options: Options,
-        is_bound: bool,
+        bound: Option<Subscribed>,
     ) -> Result<(), Error> {
         let no_ack = options.ack == Ack::Auto;
         let wanted = Wanted {
@@ -234,7 +232,7 @@ impl Connection {
             tag,
             queue,
             options,
-            is_bound,
+            bound,
             receipt: None,
         };
         self.subscriptions.insert(attaching.consumer, subscription);

@@ -31,8 +31,13 @@ impl Connection {
         // Publishes along a known route are not checked again.
         self.publisher = Publisher::new(&self.client);
         self.needs_lease = true;
-        let mut subscriptions = self.subscriptions.values();
-        subscriptions.try_for_each(|of| self.client.may_consume(&of.queue).map_err(Error::of))
+        for subscription in self.subscriptions.values() {
+            (self.client.may_consume(&subscription.queue)).map_err(Error::of)?;
+            if let Some(to) = &subscription.bound {
+                self.client.may_subscribe(to).map_err(Error::of)?;
+            }
+        }
+        Ok(())
     }
 
     fn activity(&self) -> Activity {

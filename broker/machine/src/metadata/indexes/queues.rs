@@ -10,6 +10,7 @@ use uuid::Uuid;
 use super::Counts;
 use crate::metadata::changes::Change;
 use crate::metadata::image::{Queue, QueueKind};
+use crate::metadata::topology::feed;
 
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Queues {
@@ -17,6 +18,8 @@ pub struct Queues {
     homes: Counts<BrokerId>,
     shards: Counts<ShardId>,
     converting: Counts<ShardId>,
+    /// Fed queues, by the name of their topic.
+    fed: Counts<String>,
     /// The topic and the id of each stream.
     streams: OrdSet<(Uuid, u64)>,
     /// The owner and the id of each exclusive queue.
@@ -42,6 +45,11 @@ impl Queues {
     /// The number of classic queues that are becoming quorum queues in `shard`.
     pub fn converting_to(&self, shard: ShardId) -> usize {
         self.converting.of(&shard)
+    }
+
+    /// Whether a queue is fed from the topic of this name, or waits for it.
+    pub fn is_source(&self, topic: &str) -> bool {
+        self.fed.0.contains_key(topic)
     }
 
     /// The streams that show `topic`, by virtual host and name.
@@ -79,6 +87,9 @@ impl Queues {
         if let Some(shard) = queue.converting_to {
             self.converting.add(shard);
         }
+        if let Some(topic) = feed::source(&queue.arguments) {
+            self.fed.add(topic.to_owned());
+        }
         if let Some(owner) = queue.exclusive {
             self.exclusive.insert((owner, queue.id));
         }
@@ -94,6 +105,9 @@ impl Queues {
         }
         if let Some(shard) = queue.converting_to {
             self.converting.remove(&shard);
+        }
+        if let Some(topic) = feed::source(&queue.arguments) {
+            self.fed.remove(&topic.to_owned());
         }
         if let Some(owner) = queue.exclusive {
             self.exclusive.remove(&(owner, queue.id));

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
+use super::Request;
 use crate::access::acl::Acl;
 use crate::metadata::command::{Refusal, Reply};
 use crate::metadata::credential::{Credentials, Mechanism, Scram};
@@ -33,6 +34,20 @@ impl Account {
             acls: Vec::new(),
             granted: BTreeMap::new(),
             quotas: OrdMap::new(),
+        }
+    }
+}
+
+impl Request {
+    /// Deletes a user with its credentials, ACLs, permissions and quotas.
+    ///
+    /// A name that is also in the users file keeps a record. Without it, the file would let the user in again.
+    pub fn user_deletion(name: &str, is_in_file: bool) -> Self {
+        match is_in_file {
+            true => Self::PutAccount(Box::new(Account::bare(User::deleted(name)))),
+            false => Self::DeleteAccount {
+                user: name.to_owned(),
+            },
         }
     }
 }

@@ -56,8 +56,11 @@ pub(in crate::metadata) fn by_name(
         topics.extend(contract::topics_of(image, queue));
     }
     let deleted = unbinding_in(image, vhost, |vhost, sources| {
-        if vhost.queues.remove(name).is_none() {
+        let Some(queue) = vhost.queues.remove(name) else {
             return Err(Refusal::NotFound(name.into()));
+        };
+        if vhost.mandates.contains_key(&queue.id) {
+            vhost.mandates.remove(&queue.id);
         }
         unbinding::to(vhost, sources, Destination::Queue(name.into()));
         Ok(Reply::Done)

@@ -37,6 +37,7 @@ fn a_bad_request_gets_its_status() {
     let many = format!("{}Host", "A: b\r\n".repeat(200));
     for (good, bad, status) in [
         ("/ws", "/", 404),
+        ("/ws", "/ws/more", 404),
         ("GET", "POST", 405),
         ("GET", "\x10\x0c\0\x04MQTT", 400),
         ("HTTP/1.1", "HTTP/1.0", 426),

@@ -9,13 +9,13 @@ use machine::access::Action;
 use machine::access::acl::Operation;
 use machine::metadata::command::{Command, Reply};
 use machine::metadata::image::{Queue, QueueKind};
-use machine::metadata::topology::{SHOWN_TOPIC, SOURCE_TOPIC, equivalence};
+use machine::metadata::topology::{SHOWN_TOPIC, SOURCE_TOPIC, equivalence, feed};
 use machine::value::{Table, Value};
 use model::ShardId;
 use tokio::time::timeout;
 use uuid::Uuid;
 
-use super::{COUNTS_TIMEOUT, await_absence};
+use super::{COUNTS_TIMEOUT, await_absence, declarer};
 use crate::access::Resource;
 use crate::direct_reply::{self, Token};
 use crate::outage::Outage;
@@ -238,7 +238,11 @@ async fn find_or_submit(
     if let Some(existing) = &existing
         && (stream || !stranded::gives_way(client, existing))
     {
-        return same(client, &asked, quorum, existing).map(Declaration::Found);
+        let queue = same(client, &asked, quorum, existing)?;
+        if feed::source(&queue.arguments).is_some() {
+            Box::pin(declarer::take_over(client, &queue)).await;
+        }
+        return Ok(Declaration::Found(queue));
     }
     check_topics(client, &asked.arguments)?;
     if stream {
@@ -257,14 +261,11 @@ async fn find_or_submit(
     } else {
         name
     };
-    if let Some(Value::String(letters)) = asked.arguments.get("x-dead-letter-exchange") {
-        client.may(Action::Read, Resource::Queue(&name))?;
-        client.may(Action::Write, Resource::Exchange(letters))?;
-    }
     let asked = Queue {
         name: name.as_str().into(),
         ..asked
     };
+    declarer::may_dead_letter(client, &asked)?;
     let command = Command::DeclareQueue {
         vhost: client.vhost.to_string(),
         name: name.clone(),
@@ -275,6 +276,8 @@ async fn find_or_submit(
         exclusive: asked.exclusive,
         arguments: Table::clone(&asked.arguments),
     };
+    let mandate = |topic: &str| declarer::mandate(client, topic);
+    let command = feed::with_mandate(&client.front.metadata.image(), command, false, mandate);
     if let Some(existing) = &existing {
         stranded::delete(client, existing, &asked).await?;
     }

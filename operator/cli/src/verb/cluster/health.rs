@@ -46,6 +46,12 @@ pub(super) async fn run(admin: &Admin, format: Format, exit_zero: bool) -> Resul
     if let Some(warning) = &health.level_warning {
         note(warning);
     }
+    if health.queues_without_declarer.count > 0 {
+        note(&format!(
+            "these topic-fed queues have no known declarer, so no loss of a right stops them: {}; declare them again at feature level 11",
+            health.queues_without_declarer
+        ));
+    }
     let rows = [
         row("partitions offline", &health.offline),
         row("partitions under min ISR", &health.under_min_isr),

@@ -69,6 +69,11 @@ pub(super) async fn run(target: &Target, vhost: &str, args: Args) -> Result<()> 
                 "the queue has skipped {records} records of its topic, which were deleted before it took them or were too large for its shard"
             ));
         }
+        if let Some(cause) = &description.queue.feed_denial {
+            note(&format!(
+                "the queue is not fed, because {cause}; give the right back, or declare the queue again as another user"
+            ));
+        }
         if description.details.is_none() {
             note("an older broker does not tell the policies and the bindings of a queue");
         }

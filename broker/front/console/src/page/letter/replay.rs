@@ -150,12 +150,7 @@ pub(super) fn check(visit: &Visit, selection: &Selection<'_>, action: &LetterAct
             access.check(Operation::Write, Object::queue(store.vhost, source))
         }
         (LetterAction::Replay, _, None) => {
-            let writes_all = visit
-                .queue(*store)?
-                .0
-                .queues
-                .keys()
-                .all(|name| access.may(Operation::Write, Object::queue(store.vhost, name)));
+            let writes_all = access.writes_every_queue(store.vhost);
             writes_all.then_some(()).ok_or_else(select_origin)
         }
     }

@@ -2,11 +2,42 @@
 
 use std::sync::Arc;
 
-use super::records::{IN_FLIGHT, SUBSCRIPTIONS, WILL};
+use super::records::{IN_FLIGHT, SUBSCRIPTIONS, WILL, decode};
 use super::{Effect, Head, Part, Session, Table};
-use crate::sessions::state::{Owner, Previous, Reply};
+use crate::sessions::state::{Claim, Owner, Previous, Reply};
 
 impl Table {
+    /// Has the rights of a client checked before it takes a session that may be another user's.
+    pub(super) fn answer_stranger(
+        &self,
+        key: &str,
+        claim: &Claim,
+        clean_start: bool,
+        now_ms: i64,
+    ) -> Option<Reply> {
+        let session = self.sessions.get(key)?;
+        let has_user = session.head.user.is_some();
+        if claim.is_checked
+            || self.has_expired(session, now_ms)
+            || (has_user && session.head.user == claim.user)
+        {
+            return None;
+        }
+        let subscriptions: Vec<_> = match clean_start {
+            true => Vec::new(),
+            false => decode(&session.subscriptions).unwrap_or_default(),
+        };
+        (has_user || !subscriptions.is_empty()).then_some(Reply::Foreign {
+            has_user,
+            subscriptions,
+        })
+    }
+
+    fn has_expired(&self, session: &Session, now_ms: i64) -> bool {
+        let can_expire = !self.is_held || session.head.expiry_s == 0;
+        can_expire && session.head.ends_at_ms.is_some_and(|at_ms| at_ms <= now_ms)
+    }
+
     /// The answer to a CONNECT that changes nothing.
     pub(super) fn answer_early(
         &self,
@@ -53,10 +84,8 @@ impl Table {
                 connections: vec![former.connection],
             });
         }
-        let is_due = |at_ms: Option<i64>| at_ms.is_some_and(|at_ms| at_ms <= now_ms);
-        let can_expire = !self.is_held || session.head.expiry_s == 0;
-        let has_ended = clean_start || (can_expire && is_due(session.head.ends_at_ms));
-        if has_ended || is_due(session.head.will_at_ms) {
+        let has_ended = clean_start || self.has_expired(&session, now_ms);
+        if has_ended || session.head.will_at_ms.is_some_and(|at_ms| at_ms <= now_ms) {
             self.send_will(key, &mut session);
         }
         if has_ended {
@@ -67,6 +96,7 @@ impl Table {
                 Part::default(),
             );
             self.set(IN_FLIGHT, key, &mut session.in_flight, Part::default());
+            session.shared_marks = Box::default();
         } else {
             head.is_resumed = head.is_resumed.map(|_| true);
             head.is_unsaved = head.is_resumed.is_none() || session.head.is_unsaved;

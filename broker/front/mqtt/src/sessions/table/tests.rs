@@ -2,7 +2,7 @@ use broker_auth::Author;
 use model::BrokerId;
 
 use super::*;
-use crate::sessions::state::{key, split};
+use crate::sessions::state::{Claim, key, split};
 
 /// A table, its log, and the wills that it has sent.
 struct Scene {
@@ -48,7 +48,18 @@ fn connect(connection: u64, expiry_s: u32, will_delay_s: Option<u32>) -> Command
         expiry_s,
         will,
         is_forced: false,
+        claim: None,
     }
+}
+
+fn by(mut command: Command, user: Option<&str>, is_checked: bool) -> Command {
+    if let Command::Connect { claim, .. } = &mut command {
+        *claim = Some(Claim {
+            user: user.map(Box::from),
+            is_checked,
+        });
+    }
+    command
 }
 
 fn with(mut command: Command, clean: bool, forced: bool) -> Command {
@@ -329,4 +340,74 @@ fn the_sessions_of_a_deleted_virtual_host_are_forgotten() {
             .collect::<Vec<_>>(),
         ["a", "b"]
     );
+}
+
+#[test]
+fn a_stranger_changes_nothing_until_its_rights_are_checked() {
+    for user in [Some("ann"), None] {
+        let mut scene = Scene::new(LIMITS);
+        scene.run(by(connect(1, 10, Some(0)), user, false));
+        scene.run(subscribe(1));
+        scene.fail_over();
+        let records = scene.log.len();
+        let stranger = |is_checked| {
+            by(
+                with(connect(2, 10, None), false, true),
+                Some("bob"),
+                is_checked,
+            )
+        };
+        let foreign = Reply::Foreign {
+            has_user: user.is_some(),
+            subscriptions: vec![Subscription::default()],
+        };
+        assert_eq!(scene.run(stranger(false)), foreign);
+        assert_eq!(
+            (scene.log.len(), scene.wills.len(), scene.evicted.len()),
+            (records, 0, 0)
+        );
+        assert_eq!(scene.run(stranger(true)), resumed());
+        scene.run(disconnect(2, 10, true));
+        assert_eq!(
+            scene.run(by(connect(3, 10, None), Some("bob"), false)),
+            resumed()
+        );
+        scene.run(disconnect(3, 10, true));
+        scene.wait(10);
+        assert_eq!(
+            scene.run(by(connect(4, 10, None), Some("ann"), false)),
+            Reply::Connected(Previous::Ended)
+        );
+    }
+}
+
+#[test]
+fn the_connect_of_an_older_broker_has_no_claim() {
+    let mut command = serde_json::to_value(connect(1, 10, None)).unwrap();
+    command["Connect"]
+        .as_object_mut()
+        .unwrap()
+        .remove("claim")
+        .unwrap();
+    let read = serde_json::from_value(command).unwrap();
+    assert!(matches!(read, Command::Connect { claim: None, .. }));
+}
+
+#[test]
+fn the_next_coordinator_knows_the_shared_messages_that_a_session_has_taken() {
+    let mut scene = Scene::new(LIMITS);
+    let find = |scene: &mut Scene| scene.run_for("any", Command::FindTaken { marks: vec![7, 8] });
+    let mut in_flight = InFlight::default();
+    in_flight.sent.shared_marks = vec![6, 7];
+    scene.run(connect(1, 10, None));
+    scene.run(Command::Save {
+        connection: 1,
+        subscriptions: None,
+        in_flight: Some(in_flight),
+    });
+    assert_eq!(find(&mut scene), Reply::Taken(vec![7]));
+    scene.fail_over();
+    assert_eq!(find(&mut scene), Reply::Taken(vec![7]));
+    scene.run(with(connect(2, 10, None), true, true));
+    assert_eq!(find(&mut scene), Reply::Taken(Vec::new()));
 }

@@ -1,0 +1,157 @@
+use std::sync::Arc;
+
+use super::super::command::StreamTopic;
+use super::super::feature::Level;
+use super::super::image::Queue;
+use super::super::owner::{Kind, Owned, Owner};
+use super::super::security::{Mandate, Request};
+use super::super::topology::{SOURCE_TOPIC, feed};
+use super::super::user::{TopicPermission, User};
+use super::*;
+use crate::value::{Table, Value};
+
+fn cluster(level: Level) -> Cluster {
+    let mut cluster = Cluster::with_racks(&["a"]);
+    cluster.image.level = level;
+    cluster
+}
+
+/// The queue `q`, which the topic `t` feeds.
+fn fed_for(cluster: &Cluster, user: &str, takes_over: bool) -> Command {
+    let declare = Command::DeclareQueue {
+        vhost: "/".to_owned(),
+        name: "q".to_owned(),
+        quorum: true,
+        home: BrokerId(0),
+        durable: true,
+        auto_delete: false,
+        exclusive: None,
+        arguments: Table::from([(SOURCE_TOPIC.to_owned(), Value::String("t".to_owned()))]),
+    };
+    let mandate = |_: &str| Arc::new(Mandate::of_broker(user));
+    feed::with_mandate(&cluster.image, declare, takes_over, mandate)
+}
+
+fn queue(image: &Image) -> &Queue {
+    &image.vhosts["/"].queues["q"]
+}
+
+fn declarer(image: &Image) -> Option<&str> {
+    Some(&feed::mandate(image, queue(image))?.author.name)
+}
+
+fn stream(name: &str, id: u128) -> Command {
+    Command::DeclareStream {
+        vhost: "/".to_owned(),
+        name: name.to_owned(),
+        arguments: Table::new(),
+        topic: StreamTopic {
+            name: name.to_owned(),
+            shared: false,
+            id: TopicId(Uuid::from_u128(id)),
+            replication_factor: 1,
+            configs: Vec::new(),
+        },
+    }
+}
+
+#[test]
+fn only_an_input_of_rights_changes_their_revision() {
+    let mut cluster = cluster(feed::LEVEL);
+    let vhost = || Command::CreateVhost {
+        name: "v".to_owned(),
+    };
+    let topics = Command::SetTopicPermission {
+        vhost: "/".to_owned(),
+        user: "u".to_owned(),
+        exchange: "amq.topic".to_owned(),
+        permission: Some(TopicPermission {
+            write: "^$".into(),
+            read: "^$".into(),
+        }),
+    };
+    let deletion = || Command::Security(Request::user_deletion("u", false));
+    for (command, is_changed) in [
+        (Command::PutUser(User::named("u")), true),
+        (topics, true),
+        (deletion(), true),
+        (deletion(), false),
+        (vhost(), true),
+        (vhost(), false),
+        (fed_for(&cluster, "ann", false), false),
+        (fed_for(&cluster, "bob", true), true),
+        (stream("other", 1), false),
+        (stream("t", 2), true),
+        (stream("t", 3), false),
+    ] {
+        let (before, shown) = (cluster.image.rights.clone(), format!("{command:?}"));
+        cluster.apply(command);
+        assert_eq!(
+            !before.is_same(&cluster.image.rights),
+            is_changed,
+            "{shown}"
+        );
+    }
+}
+
+#[test]
+fn a_snapshot_keeps_the_mandates_and_has_a_new_revision() {
+    let mut cluster = cluster(feed::LEVEL);
+    cluster.apply(fed_for(&cluster, "ann", false));
+    let read: Image = serde_json::from_value(serde_json::json!(cluster.image)).unwrap();
+    assert_eq!(declarer(&read), Some("ann"));
+    assert!(read == cluster.image && !read.rights.is_same(&cluster.image.rights));
+}
+
+#[test]
+fn a_fed_queue_keeps_its_declarer_until_another_takes_over() {
+    let mut cluster = cluster(Level(10));
+    cluster.apply(fed_for(&cluster, "old", false));
+    assert!(feed::lacks_declarer(&cluster.image, queue(&cluster.image)));
+    cluster.image.level = feed::LEVEL;
+    for (user, takes_over, expected) in [
+        ("ann", false, "ann"),
+        ("bob", false, "ann"),
+        ("bob", true, "bob"),
+    ] {
+        let reply = cluster.apply(fed_for(&cluster, user, takes_over));
+        assert_eq!(reply, Reply::Declared { created: false });
+        assert_eq!(declarer(&cluster.image), Some(expected));
+    }
+    cluster.done(Command::DeleteQueue {
+        vhost: "/".to_owned(),
+        name: "q".to_owned(),
+    });
+    assert!(cluster.image.vhosts["/"].mandates.is_empty());
+}
+
+#[test]
+fn a_mandate_needs_level_11() {
+    let declare = fed_for(&cluster(feed::LEVEL), "ann", false);
+    assert!(cluster(Level(10)).image.admits(&declare).is_err());
+}
+
+#[test]
+fn the_queue_of_a_resource_follows_no_user() {
+    for level in [Level(10), feed::LEVEL] {
+        let mut cluster = cluster(level);
+        cluster.apply(fed_for(&cluster, "ann", false));
+        cluster.done(Command::SwapOwner {
+            object: Owned {
+                kind: Kind::Queue,
+                vhost: "/".to_owned(),
+                name: "q".to_owned(),
+            },
+            expected: None,
+            owner: Some(Box::new(Owner {
+                installation: "i".to_owned(),
+                namespace: "n".to_owned(),
+                name: "q".to_owned(),
+                uid: "1".to_owned(),
+                created: true,
+            })),
+        });
+        assert_eq!(declarer(&cluster.image), None);
+        assert!(!feed::lacks_declarer(&cluster.image, queue(&cluster.image)));
+    }
+}
