@@ -5,6 +5,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
+from lib.ports import HOST
 from lib.wire import amqp10, connect
 from lib.wire.amqp10 import (
     APPLICATION_PROPERTIES,
@@ -142,8 +143,8 @@ class Delivery:
 
 
 class Connection:
-    def __init__(self, port: int, tls: ssl.SSLContext | None = None) -> None:
-        self.socket = connect(port, tls, name="localhost")
+    def __init__(self, port: int, tls: ssl.SSLContext | None = None, source: str = HOST) -> None:
+        self.socket = connect(port, tls, source, "localhost")
         self.input = self.socket.makefile("rb")
         self.unread: list[Frame] = []
         self.sessions: list[Session] = []

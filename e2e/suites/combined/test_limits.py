@@ -8,12 +8,13 @@ import socket
 import struct
 
 import pika
-from capped import CAP_BYTES, KIB, MIB, SCHEMA_COST_BYTES, Capped, checked, compact, filled, fresh, peak, register
+from capped import CAP_BYTES, KIB, MIB, SCHEMA_COST_BYTES, Capped, checked, compact, fresh, peak, register
 from cases import PROMPT
 from confluent_kafka import Consumer, TopicPartition
 from lib.api import GUEST, Refused
 from lib.clients import event, send
 from lib.cluster import Single
+from lib.limits import filled
 from lib.wait import DEADLINE_S, until
 
 

@@ -2,9 +2,10 @@
 
 import itertools
 
-from capped import KIB, MIB, Capped, compact, filled
+from capped import KIB, MIB, Capped, compact
 from lib.api import GUEST
 from lib.clients import send
+from lib.limits import filled
 from lib.wait import until
 from lib.wire.pipelined import in_parallel, varint
 

@@ -12,10 +12,11 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from capped import KIB, MIB, Capped, filled
+from capped import KIB, MIB, Capped
 from cases import metric
 from lib.api import Refused
 from lib.clients import send
+from lib.limits import filled
 from lib.ports import free_port
 from lib.wait import DEADLINE_S, until
 from lib.wire.pipelined import Amqp, Connection, Kafka, array, code, string

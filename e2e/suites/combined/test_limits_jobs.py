@@ -2,7 +2,8 @@
 
 import itertools
 
-from capped import KIB, MIB, Capped, compact, filled, fresh
+from capped import KIB, MIB, Capped, compact, fresh
+from lib.limits import filled
 
 
 def with_default(size):

@@ -4,8 +4,9 @@ import itertools
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
-from capped import CAP_BYTES, MIB, SCHEMA_COST_BYTES, Capped, checked, compact, filled, fresh, peak, register, slow
+from capped import CAP_BYTES, MIB, SCHEMA_COST_BYTES, Capped, checked, compact, fresh, peak, register, slow
 from lib.clients import send
+from lib.limits import filled
 from lib.wait import DEADLINE_S
 from lib.wire.pipelined import in_parallel, varint
 

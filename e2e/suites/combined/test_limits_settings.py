@@ -6,9 +6,10 @@ import re
 import subprocess
 from pathlib import Path
 
-from capped import KIB, MIB, SCHEMA_COST_BYTES, Capped, checked, compact, filled, register
+from capped import KIB, MIB, SCHEMA_COST_BYTES, Capped, checked, compact, register
 from lib.api import GUEST
 from lib.clients import send
+from lib.limits import filled
 from lib.wait import DEADLINE_S, until
 
 REFERENCE = Path(__file__).resolve().parents[3] / "docs" / "reference" / "configuration.md"
