@@ -65,8 +65,7 @@ def stalled_requests(load: Load) -> None:
             kafka.socket.sendall(head)
             kafka.socket.sendall(rest)
 
-    load.in_parallel([stall] * STALLED, may_close=True)
-    load.pause(10)
+    load.stall([stall] * STALLED)
 
 
 def unread_replies(load: Load) -> None:
@@ -79,8 +78,7 @@ def unread_replies(load: Load) -> None:
             kafka.ask_for(place.topic, 0)
             kafka.await_records(place.topic)
 
-    load.in_parallel([stall] * STALLED, may_close=True)
-    load.pause(10)
+    load.stall([stall] * STALLED)
 
 
 def busy_producers(load: Load) -> None:

@@ -111,6 +111,13 @@ class Load:
         for thread in [self.spawn(act, may_close) for act in acts]:
             thread.join()
 
+    def stall(self, acts: Iterable[Callable[[], object]]) -> None:
+        """Stalled clients may keep the large messages of other loads waiting, so most of them leave early."""
+        seconds = self.chance.choice((4, 8, 12, None))
+        for act in acts:
+            self.spawn(act, may_close=True)
+        self.pause(seconds)
+
     def count(self, outcome: str) -> None:
         with self.lock:
             self.tally.counts[outcome] += 1

@@ -79,8 +79,7 @@ def unfinished(kind: type[QueueClient], load: Load) -> None:
         with load.step():
             sender.socket.sendall(data)
 
-    load.in_parallel((functools.partial(stall, sender) for sender in senders), may_close=True)
-    load.pause(10)
+    load.stall(functools.partial(stall, sender) for sender in senders)
 
 
 def transactions(kind: type[QueueClient], load: Load) -> None:
