@@ -23,12 +23,12 @@ def start(tmp_path_factory):
     """Starts clusters that end with the module."""
     started = []
 
-    def start(brokers, *arguments, manifests=""):
+    def start(brokers, *arguments, manifests="", has_plugins=False):
         folder = tmp_path_factory.mktemp("cluster")
         if manifests:
             (folder / "manifests.yaml").write_text(manifests)
             arguments = (*arguments, "-f", folder / "manifests.yaml")
-        started.append(Terminal(folder, brokers, arguments))
+        started.append(Terminal(folder, brokers, arguments, has_plugins))
         return started[-1]
 
     yield start

@@ -11,8 +11,9 @@ from clients import Tab
 from lib.terminal import Terminal
 from lib.wait import DEADLINE_S, until
 
-# The other pages need an object store or a link. test_backups.py and test_links.py visit them.
+# The other pages need an object store, a link or MQTT clients. test_backups.py, test_links.py and test_mqtt.py visit them.
 PAGES = ALL_PAGES - {"backup-new", "backup-delete", "restore", "restore-job", "restore-finish", "link"}
+PAGES -= {"retained-message", "retained-delete", "mqtt-session", "mqtt-session-delete"}
 
 
 def poison(channel: Any, queue: str, count: int) -> None:

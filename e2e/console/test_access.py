@@ -32,7 +32,7 @@ GROUP, EXCHANGE = "kind=group&name=secret-group", "kind=exchange&name=secret-exc
 # The users that may GET and POST. None: the page has no form. FORM is incomplete, so it destroys nothing.
 RIGHTS = [
     *((path, ALL, None) for path in ("", "search?q=e", "map", "map?view=table", "topics", "groups", "queues", "exchanges", "messages")),
-    *((path, ALL, None) for path in ("dead-letters", "schemas", "connections", "policies", "route")),
+    *((path, ALL, None) for path in ("dead-letters", "schemas", "connections", "policies", "route", "retained", "mqtt-sessions")),
     *((path, ALL, "wa") for path in ("topic-new", "queue-new", "exchange-new")),
     *((f"{path}?{TOPIC}", "rwa", None) for path in ("topic", "map", "messages", "message", "download", "letters")),
     *((f"{path}?{QUEUE}", "rwqa", None) for path in ("messages", "message", "download", "letters", "parked")),
@@ -60,6 +60,8 @@ RIGHTS = [
     (f"replay?{TOPIC}&source=origin&group=secret-group", "rwa", "wa"),
     (f"replay?{TOPIC}&drop=1", "rwa", "wa"),
     (f"job?{QUEUE}&id=first", "rwqa", "wa"),
+    *((f"{path}?name=gone", "rwqa", None) for path in ("retained-message", "retained-download", "mqtt-session")),
+    *((f"{path}?name=absent", "wa", "wa") for path in ("retained-delete", "mqtt-session-delete")),
     ("brokers", "ma", None),
     ("backups", "ma", None),
     ("links", "ma", None),

@@ -13,7 +13,7 @@ from lib.wait import until
 HOSTILE = "\"'></textarea></title><img id=injected src=x>&lt;$(exit)\u202e\x1b"
 VISIBLE = HOSTILE.replace("\u202e", "\\u202e").replace("\x1b", "\\u001b")
 # No text of a user appears on these pages.
-WITHOUT_NAMES = {"topics", "topic-new", "queue-new", "exchange-new", "definitions", "topic-edit", "backups", "links"}
+WITHOUT_NAMES = {"topics", "topic-new", "queue-new", "exchange-new", "definitions", "topic-edit", "backups", "links", "retained", "mqtt-sessions"}
 
 
 def test_text_stays_text_on_every_page_and_in_its_command(cluster, tab):

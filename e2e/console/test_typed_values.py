@@ -32,7 +32,7 @@ NEEDED = {
 STARTS = ["queue?name=spare", "exchange?name=shop", "topic?name=read", "user?name=shop", "", "search", "route", "restore", "backup-new"]
 STARTS += ["group-reset?name=readers&to=list", "group-reset?name=readers&to=earliest", "topics", "queues", "exchanges", "groups", "map", "messages"]
 STARTS += ["letters?kind=topic&name=audit.dlq", "replay?kind=topic&name=audit.dlq"]
-STARTS += ["dead-letters", "schemas", "connections", "users", "policies", "definitions", "brokers", "backups", "links"]
+STARTS += ["dead-letters", "schemas", "connections", "users", "policies", "definitions", "brokers", "backups", "links", "retained", "mqtt-sessions"]
 numbers = itertools.count()
 
 

@@ -35,9 +35,9 @@ def rows(text: str) -> list[dict[str, str]]:
 
 
 class Terminal:
-    def __init__(self, folder: Path, brokers: int, arguments: Sequence[object] = ()) -> None:
+    def __init__(self, folder: Path, brokers: int, arguments: Sequence[object] = (), has_plugins: bool = False) -> None:
         inherited = {key: value for key, value in os.environ.items() if not key.startswith("MILLRACE_")}
-        self.local = cluster.start(MILLRACE, folder / "data", "--brokers", brokers, *arguments, env=inherited)
+        self.local = cluster.start(MILLRACE, folder / "data", "--brokers", brokers, *arguments, env=inherited, has_plugins=has_plugins)
         self.server, self.log, self.data, self.pid = self.local.process, self.local.log, self.local.data, self.local.pid
         scheme = "https" if "--tls" in arguments else "http"
         self.offset = offset = self.local.offset

@@ -17,6 +17,7 @@ TITLES = {
     "Groups": r"/v1/(groups|parked)",
     "Transactions": r"/v1/transactions",
     "Queues": r"/v1/vhosts/.*/queues",
+    "MQTT": r"/v1/vhosts/.*/mqtt",
     "Virtual hosts and exchanges": r"/v1/vhosts",
     "Dead letters": r"/v1/dead-letters",
     "Schemas, contracts and ledgers": r"/v1/(schemas|contracts|ledgers)",

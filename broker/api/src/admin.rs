@@ -40,6 +40,10 @@
 //! | `DELETE /v1/vhosts/{vhost}/exchanges/{name}?if_unused` | | 204 |
 //! | `POST /v1/vhosts/{vhost}/exchanges/{name}/delete` | `[`[`Binding`]`]` | 204 |
 //! | `POST`, `DELETE /v1/vhosts/{vhost}/exchanges/{name}/bindings` | [`Binding`] | 204; both are idempotent |
+//! | `GET /v1/vhosts/{vhost}/mqtt/retained` | | [`RetainedPage`]; the query is a [`RetainedSearch`] |
+//! | `GET`, `DELETE /v1/vhosts/{vhost}/mqtt/retained/{topic}?bytes_max` | | [`RetainedMessage`]; 204, idempotent |
+//! | `GET /v1/vhosts/{vhost}/mqtt/sessions` | | [`MqttSessionPage`]; the query is an [`MqttSessionSearch`] |
+//! | `GET`, `DELETE /v1/vhosts/{vhost}/mqtt/sessions/{client_id}` | | [`MqttSession`]; 204 |
 //! | `GET /v1/shards` | | `[`[`Shard`]`]`; none before the first quorum queue |
 //! | `PUT`, `DELETE /v1/shards/{id}/members/{broker}` | | 202: the broker is joining, or leaving; both are idempotent |
 //! | `POST /v1/shards/{id}/digests` | | [`ShardDigests`] |
@@ -149,6 +153,7 @@ mod letter;
 mod link;
 mod log_dir;
 mod message;
+mod mqtt;
 mod offsets;
 mod owner;
 mod partition;
@@ -213,6 +218,10 @@ pub use message::{
     AmqpDetails, Decoded, Message, MessageFilter, MessagePage, MessageSearch, MessagesFrom,
     NewRecord, PartitionOffsets, Produce, ProduceFailure, Produced, RecordPosition, SchemaChoice,
     Trim, TrimBefore, Trimmed,
+};
+pub use mqtt::{
+    MQTT_PAGE_ROWS_MAX, MqttSession, MqttSessionPage, MqttSessionSearch, MqttSessionSummary,
+    MqttSubscription, RetainedMessage, RetainedPage, RetainedSearch, RetainedSummary,
 };
 pub use offsets::{
     ChosenPartition, GroupReset, GroupSettings, ResetPartition, ResetPhase, ResetPlan, ResetTarget,

@@ -30,6 +30,7 @@ mod figures;
 mod kafka;
 mod link;
 mod message;
+mod mqtt;
 mod owner;
 mod rebalance;
 mod recovery;

@@ -15,6 +15,7 @@ pub mod identity;
 pub mod listener;
 pub mod manifest;
 pub mod metric;
+pub mod mqtt;
 pub mod oauth;
 pub mod port;
 pub mod secret;

@@ -83,7 +83,7 @@ impl Serving {
         let rebalancer = starting.rebalancer(&storage);
         let backups = starting.backups(&storage, restores);
         let (kafka, mirrors) = starting.kafka(&storage, &outbound);
-        let (amqp, survey) = starting.queue_protocols(&storage, &kafka);
+        let (amqp, mqtt, survey) = starting.queue_protocols(&storage, &kafka);
         let (management, rabbit_links) = starting.rabbit_links(&storage, &outbound, amqp);
         starting.http_apis(&storage, management.clone(), &survey);
 
@@ -118,6 +118,7 @@ impl Serving {
                 connections: Arc::new(move || kafka.clients()),
             },
             links: links::for_admin(outbound, mirrors, rabbit_links),
+            mqtt: Some(mqtt),
             rebalancer,
             security,
             survey,

@@ -168,6 +168,16 @@ descriptions:
     Repairs a classic queue whose log is damaged, and reports the lost messages. It changes nothing in a queue that serves.
   POST /v1/vhosts/{vhost}/queues/{name}/search: Reads one page of the messages that match a filter. It changes nothing.
 
+  GET /v1/vhosts/{vhost}/mqtt/retained: >-
+    One page of retained messages, without their payloads. `?filter` is an MQTT topic filter. `?limit` is at most 1,000, and `?after` takes the `next` of the page before.
+  GET /v1/vhosts/{vhost}/mqtt/retained/{topic}: One retained message. `?bytes_max` cuts its payload. A `/` of the topic is `%2F` in the path.
+  DELETE /v1/vhosts/{vhost}/mqtt/retained/{topic}: Deletes the retained message, if the topic has one. No subscriber is told.
+  GET /v1/vhosts/{vhost}/mqtt/sessions: >-
+    One page of the sessions whose client ids begin with `?prefix`. `?limit` is at most 1,000, and `?after` takes the `next` of the page before.
+    Answers 409 below feature level 11.
+  GET /v1/vhosts/{vhost}/mqtt/sessions/{client_id}: One session, with its subscriptions.
+  DELETE /v1/vhosts/{vhost}/mqtt/sessions/{client_id}: Ends a session as a clean start would. It closes the connection, sends the will and deletes the queue.
+
   GET /v1/vhosts: All virtual hosts.
   PUT /v1/vhosts/{vhost}: Creates a virtual host.
   GET /v1/vhosts/{vhost}/exchanges: The exchanges of a virtual host, with their bindings.

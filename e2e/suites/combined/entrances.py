@@ -197,7 +197,7 @@ WITHOUT_EFFECT = {
         x-delayed-type x-delivery-count x-delivery-limit x-expires x-federation-upstream x-first-death-exchange x-first-death-queue x-first-death-reason x-group-key
         x-initial-cluster-size x-last-death-exchange x-last-death-queue x-last-death-reason x-local-random x-match x-max-age x-max-in-memory-bytes
         x-max-in-memory-length x-max-length x-max-length-bytes x-max-parked x-max-priority x-message-ttl x-millrace-ledger x-modulus-hash x-nack-counts x-first-death- x-former-type x-last-death- x-millrace-arriving
-        x-former-arguments x-omitted-bytes
+        x-former-arguments x-omitted-bytes x-received-from x-shovelled-timestamp
         x-overflow x-parked-from x-priority x-queue-leader-locator x-queue-master-locator x-queue-mode x-queue-version x-quorum-initial-group-size
         x-random x-reason x-recent-history x-recent-history-length x-recent-history-no-store x-record-key x-restored-from x-retain-bytes x-schema-check x-schema-mode
         x-schema-subject x-single-active-consumer x-source- x-source-headers x-source-key x-source-offset x-stream-filter x-stream-filter-size-bytes

@@ -8,7 +8,7 @@ A name that ends with three dots stands for the names that the broker makes with
 from collections.abc import Callable
 from typing import Any
 
-from entrances import DEAD_LETTERS, DEFAULT, QUORUM, STREAM, Effect, Row, consume, create_topic, declare, delete_records, fetch, produce, publish, with_acls
+from entrances import DEAD_LETTERS, DEFAULT, QUORUM, STREAM, Effect, Row, console, consume, create_topic, declare, delete_records, fetch, produce, publish, with_acls
 
 Step = tuple[str, tuple[Any, ...], dict[str, Any]]
 
@@ -218,6 +218,14 @@ STOMP = [
     stomp("COMMIT + transaction", send_to("S") | INTO_S, *BEGUN, NARROW, do.frame("COMMIT", transaction="t")),
     stomp("ABORT", NOTHING, *BEGUN, do.frame("ABORT", transaction="t")),
     stomp("DISCONNECT", NOTHING, do.frame("DISCONNECT")),
+]
+
+# Pages of the console. M has a retained message, and C a session.
+MQTT_PAGES = [
+    *(console(f"{page}?name={{M}}", consume("amq.topic") | by_key("read", "M")) for page in ("retained-message", "retained-download")),
+    console("retained-delete?name={M}", send_to("M"), {"confirm": "{M}"}),
+    console("mqtt-session?name={C}", consume(SESSION)),
+    console("mqtt-session-delete?name={C}", declare(SESSION), {"confirm": "{C}"}),
 ]
 
 ROWS = MQTT + AMQP10 + STOMP

@@ -134,6 +134,9 @@ class Scene:
         broker, names, text = self.broker, self.names, repr(row.request)
         if row.door in CLIENTS:
             self.bind_to_topics()
+        if row in plugin_entrances.MQTT_PAGES:
+            with contextlib.closing(Mqtt(broker)) as client:
+                client.log_in(names["C"], session_expiry=300).subscribe("jobs").publish(names["M"], retain=True)
         if "{A}" in text:
             names["A"] = provider().token("ann")
         if any(kind == "group" for kind, *_ in row.needs):
@@ -342,6 +345,9 @@ class Entrances(unittest.TestCase):
     def test_mqtt_over_websockets(self):
         self.check_talks(plugin_entrances.MQTT, is_websocket=True)
 
+    def test_mqtt_pages(self):
+        self.check_talks(plugin_entrances.MQTT_PAGES)
+
     def test_amqp10(self):
         self.check_talks(plugin_entrances.AMQP10)
 
@@ -361,7 +367,7 @@ class Entrances(unittest.TestCase):
             "amqp": [name for folder in ("machine", "queue", "vhost", "front/amqp") for text in sources(folder) for name in re.findall(r'"(x-[a-z-]+)"', text)],
         }
         for door, names in entrances.items():
-            listed = {row.entrance for row in ROWS if row.door == door} | {*BY_TAG.get(door, []), *WITHOUT_EFFECT[door]}
+            listed = {row.entrance for row in ROWS + plugin_entrances.MQTT_PAGES if row.door == door} | {*BY_TAG.get(door, []), *WITHOUT_EFFECT[door]}
             self.assertGreater(len(names), 20, door)
             self.assertEqual(set(names) - listed, set(), door)
         for door, names in plugin_entrances_in_source().items():

@@ -18,8 +18,8 @@ def private_cluster(tmp_path_factory):
     """Starts clusters that end with the test. Further arguments go to `millrace local`."""
     started = []
 
-    def start(brokers=1, *arguments):
-        started.append(Terminal(tmp_path_factory.mktemp("private"), brokers, arguments))
+    def start(brokers=1, *arguments, has_plugins=False):
+        started.append(Terminal(tmp_path_factory.mktemp("private"), brokers, arguments, has_plugins))
         return started[-1]
 
     yield start

@@ -10,6 +10,7 @@ from confluent_kafka import Producer, TopicPartition
 from kafka_clients import consumer_of, settings
 from lib.terminal import rows
 from lib.wait import DEADLINE_S, until
+from lib.wire.mqtt import Client
 from test_coverage import verbs
 
 # The field of the JSON that has the first column of each table. A dot leads into the object that holds the rows.
@@ -28,6 +29,8 @@ LISTS = {
     "lag": "id",
     "ledger list": "consumer",
     "link list": "name",
+    "mqtt retained list": "messages.topic",
+    "mqtt session list": "sessions.client_id",
     "partition list": "partitions.topic",
     "policy list": "name",
     "profile list": None,
@@ -59,7 +62,7 @@ def filled(private_cluster, tmp_path):
         ("EventContract", "paid", own | {"consumers": [{"name": "mail", "resultVersion": 1, "accepts": [1], "queue": "mail"}]}),
     ):
         (tmp_path / f"{name}.yaml").write_text(json.dumps({"apiVersion": "millrace.dev/v1", "kind": kind, "metadata": {"name": name}, "spec": spec}))
-    cluster, source = private_cluster(1, "-f", tmp_path), private_cluster(1)
+    cluster, source = private_cluster(1, "-f", tmp_path, has_plugins=True), private_cluster(1)
     channel = cluster.channel()
     channel.queue_declare("failed", durable=True)
     channel.queue_declare("tasks", durable=True, arguments={"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "failed", "x-message-ttl": 0})
@@ -77,6 +80,11 @@ def filled(private_cluster, tmp_path):
     cluster.run("profile", "set", "other", "--admin", source.admin)
     cluster.run("link", "create", "old", "--kafka", source.kafka)
     cluster.http("PUT", "v1/schemas/payment", {"format": "JSON", "versions": [{"text": "{}"}]})
+    for name in "abc":
+        device = Client(cluster.local.brokers[0].ports["MQTT"])
+        device.connect(name, "guest", "guest", session_expiry=3600)
+        device.publish(name, retain=True)
+        device.disconnect()
     producer = Producer(settings(cluster, transactional_id="payer"))
     producer.init_transactions(DEADLINE_S)
     with consumer_of(cluster, "readers") as consumer:
@@ -109,7 +117,7 @@ def compare(cluster, command, key):
 
 
 def test_every_list_has_the_same_rows_in_every_format(filled, tmp_path):
-    assert {path for path, _ in verbs() if path[-1] == "list"} <= {tuple(command.split()[:2]) for command in [*LISTS, "acl list"]}
+    assert {" ".join(path[:-1]) for path, _ in verbs() if path[-1] == "list"} <= {command.partition(" list")[0] for command in [*LISTS, "acl list"]}
     # A row may come or go between two commands, so a difference must last.
     differences = {command: "not compared" for command in LISTS}
     for _ in range(5):
@@ -121,6 +129,11 @@ def test_every_list_has_the_same_rows_in_every_format(filled, tmp_path):
     assert [(one["kind"], one["topic"], one["queue"]) for one in stores] == [("topic", "billing.dlq", None), ("queue", None, "failed")]
     assert filled.json("backup", "status")["unmatched_excludes"] == [".*"]
     assert "No topic matches the excluded pattern '.*'" in filled.run("backup", "status").stdout
+
+    for noun, field in ("retained", "topic"), ("session", "client_id"):
+        assert next(iter(filled.table("mqtt", noun, "show", "a")[0].values())) == filled.json("mqtt", noun, "show", "a")[field] == "a"
+        assert "is deleted" in filled.run("mqtt", noun, "delete", "a", "--yes").stdout
+        assert filled.json("mqtt", noun, "delete", "b", "--yes") == {"deleted": "b", "vhost": "/"}
 
     for verb in sorted(set(re.findall(r"^  (list_\w+)", filled.run("amqpctl", "help").stdout, re.MULTILINE))):
         words = ["amqpctl", verb, *(["guest"] if verb.startswith("list_user_") and verb != "list_user_limits" else []), "--silent", "--formatter"]

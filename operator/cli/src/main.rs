@@ -98,6 +98,8 @@ enum Verb {
     Vhost(verb::vhost::Args),
     /// List, show, set and delete the policies of queues and exchanges
     Policy(verb::policy::Args),
+    /// List, show and delete the retained messages and the sessions of MQTT clients
+    Mqtt(verb::mqtt::Args),
     /// List and close the connections of clients
     Connection(verb::connection::Args),
     /// Export and import RabbitMQ's definitions
@@ -176,6 +178,7 @@ fn dispatch(args: Args) -> anyhow::Result<()> {
         Verb::Route(args) => runtime::one_thread(verb::route::run(*args)),
         Verb::Vhost(args) => runtime::one_thread(verb::vhost::run(args)),
         Verb::Policy(args) => runtime::one_thread(verb::policy::run(args)),
+        Verb::Mqtt(args) => runtime::one_thread(verb::mqtt::run(args)),
         Verb::Connection(args) => runtime::one_thread(verb::connection::run(args)),
         Verb::Definitions(args) => runtime::one_thread(verb::definitions::run(args)),
         Verb::Shard(args) => runtime::one_thread(verb::shard::run(args)),

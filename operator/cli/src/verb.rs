@@ -28,6 +28,7 @@ pub(crate) mod local;
 pub(crate) mod login;
 pub(crate) mod logs;
 mod message_filter;
+pub(crate) mod mqtt;
 pub(crate) mod operator;
 pub(crate) mod partition;
 pub(crate) mod policy;

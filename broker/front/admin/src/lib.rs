@@ -31,6 +31,7 @@ mod ledger;
 mod letter;
 mod link;
 mod message;
+mod mqtt;
 mod offsets;
 mod opening;
 mod owner;
@@ -54,9 +55,10 @@ mod topic;
 mod user;
 pub mod verdict;
 
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use api::mqtt::MqttState;
 use axum::Router;
 use axum::extract::DefaultBodyLimit;
 use axum::routing::{get, post};
@@ -107,6 +109,8 @@ pub struct Parts {
     pub dead_letters: broker_dead_letters::DeadLetters,
     pub kafka: KafkaParts,
     pub links: LinkParts,
+    /// Weak, because the front stops coordinating when it is dropped. Absent in this crate's tests.
+    pub mqtt: Option<Weak<dyn MqttState>>,
     pub rebalancer: Rebalancer,
     pub security: Security,
     pub survey: broker_stats::Survey,
@@ -366,6 +370,7 @@ fn routes() -> Router<Api> {
         .merge(kafka::routes())
         .merge(link::routes())
         .merge(message::routes())
+        .merge(mqtt::routes())
         .fallback(error::no_such_path)
         .layer(DefaultBodyLimit::max(BODY_BYTES_MAX))
 }

@@ -275,7 +275,7 @@ pub(super) fn find(
     Ok((image, queue))
 }
 
-async fn stats(api: &Api, queue: &Arc<image::Queue>) -> Option<Stats> {
+pub(super) async fn stats(api: &Api, queue: &Arc<image::Queue>) -> Option<Stats> {
     let asked = api.parts.queues.stats(queue);
     tokio::time::timeout(STATS_TIMEOUT, asked).await.ok()?.ok()
 }

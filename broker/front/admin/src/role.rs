@@ -74,6 +74,7 @@ impl Role {
             | ["v1", "restore" | "restores", ..]
             | ["v1", "dead-letters", "queues"]
             | ["v1", "ledgers", _]
+            | ["v1", "vhosts", _, "mqtt", "sessions", ..]
             | ["v1", "vhosts", _, "queues", _, "details"] => {
                 (Self::Monitoring, Self::Administrator)
             }

@@ -114,6 +114,7 @@ async fn serve_it() -> Served {
     let disk = tempfile::tempdir().unwrap();
     let parts = Parts {
         links: links::parts(&metadata, disk.path()),
+        mqtt: None,
         stream_defaults: Defaults::of(&config, 32 << 20),
         config,
         metadata: metadata.clone(),

@@ -155,6 +155,34 @@ impl Access {
         )))
     }
 
+    /// As [`Self::may`] for reading or writing an exchange, together with its topic permission for `key`.
+    pub(crate) fn may_by_key(&self, operation: Operation, exchange: Object<'_>, key: &str) -> bool {
+        let allows_key = |action| {
+            self.ask(exchange.vhost, |rights| {
+                rights.allow_topic(action, exchange.name, key)
+            })
+        };
+        self.may(operation, exchange) && action(operation).is_some_and(allows_key)
+    }
+
+    pub(crate) fn check_by_key(
+        &self,
+        operation: Operation,
+        exchange: Object<'_>,
+        key: &str,
+    ) -> Result<()> {
+        self.check(operation, exchange)?;
+        if self.may_by_key(operation, exchange, key) {
+            return Ok(());
+        }
+        Err(Problem::forbidden(format!(
+            "the user '{}' needs the topic permission to {} the key '{key}' of the {exchange} in the virtual host '{}'",
+            self.login.name,
+            action(operation).unwrap_or(Action::Read),
+            exchange.vhost
+        )))
+    }
+
     /// The object on which the user lacks the right: `object` itself, or the topic behind a queue.
     fn denied<'a>(&'a self, operation: Operation, object: Object<'a>) -> Option<Object<'a>> {
         if !object.kind.is_amqp() {
@@ -244,15 +272,16 @@ impl Access {
     }
 
     fn allows(&self, vhost: &str, action: Action, name: &str) -> bool {
+        self.ask(vhost, |rights| rights.allow(action, name))
+    }
+
+    fn ask(&self, vhost: &str, ask: impl FnOnce(&mut Rights) -> bool) -> bool {
         let Some((vhost, found)) = self.image.vhosts.get_key_value(vhost) else {
             return false;
         };
         let compile = || Rights::new(&self.login, vhost, &found.granted(&self.login.name));
-        self.rights
-            .borrow_mut()
-            .entry(vhost.clone())
-            .or_insert_with(compile)
-            .allow(action, name)
+        let mut rights = self.rights.borrow_mut();
+        ask(rights.entry(vhost.clone()).or_insert_with(compile))
     }
 
     fn has_acls(&self) -> bool {

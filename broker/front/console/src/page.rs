@@ -15,6 +15,7 @@ mod link;
 mod manifest;
 mod map;
 mod message;
+mod mqtt;
 mod overview;
 mod parked;
 mod policy;
@@ -97,6 +98,13 @@ const ROUTES: &[Route] = &[
     page("parked", "dead-letters", parked::show),
     page("unpark", "dead-letters", parked::form).post(parked::resolve),
     page("route", "route", route::show),
+    page("retained", "retained", mqtt::retained::list),
+    page("retained-message", "retained", mqtt::retained::show),
+    other("retained-download", mqtt::retained::download),
+    page("retained-delete", "retained", mqtt::retained::delete_form).post(mqtt::retained::delete),
+    page("mqtt-sessions", "mqtt-sessions", mqtt::session::list),
+    page("mqtt-session", "mqtt-sessions", mqtt::session::show),
+    page("mqtt-session-delete", "mqtt-sessions", mqtt::session::form).post(mqtt::session::delete),
     page("brokers", "brokers", broker::list).needs(Role::Monitoring),
     page("drain", "brokers", broker::drain_form)
         .post(broker::drain)

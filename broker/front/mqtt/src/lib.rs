@@ -11,6 +11,7 @@
 //! ```
 #![deny(unsafe_code)]
 
+mod admin;
 mod config;
 mod connection;
 mod fanout;

@@ -3,12 +3,12 @@
 use std::borrow::Cow;
 
 use amqp_wire::ShortStr;
+use api::mqtt::SESSION_QUEUE_PREFIX as SESSION_PREFIX;
+pub(crate) use api::mqtt::session_queue;
 pub(crate) use mqtt_wire::topic::swap;
 
 /// The limit of a topic, a filter and a queue's name, in bytes.
 pub(crate) const BYTES_MAX: usize = ShortStr::LEN_MAX;
-
-const SESSION_PREFIX: &str = "mqtt-subscription-";
 
 /// The longest client id whose queue has a name.
 pub(crate) const CLIENT_ID_BYTES_MAX: usize = BYTES_MAX - SESSION_PREFIX.len() - "qos1".len();
@@ -49,10 +49,6 @@ pub(crate) fn deliverable(topic: &str) -> Cow<'_, str> {
         _ if topic.contains(FORBIDDEN) => topic.replace(FORBIDDEN, "_").into(),
         _ => topic.into(),
     }
-}
-
-pub(crate) fn session_queue(client_id: &str) -> String {
-    format!("{SESSION_PREFIX}{client_id}qos1")
 }
 
 /// The broker declares no such queue. RabbitMQ has one, so the permissions of a subscriber with QoS 0 name it.

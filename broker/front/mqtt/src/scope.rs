@@ -7,7 +7,11 @@ use broker_vhost::topology::Client;
 use tokio::time::Instant;
 
 pub(crate) fn of(client: &Client) -> String {
-    format!("{}:{}", client.vhost().created_at, client.vhost)
+    named(&client.vhost, client.vhost().created_at)
+}
+
+pub(crate) fn named(vhost: &str, created_at: u64) -> String {
+    format!("{created_at}:{vhost}")
 }
 
 /// The name of its virtual host, if that is in this broker's image.

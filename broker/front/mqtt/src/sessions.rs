@@ -118,8 +118,8 @@ impl Sessions {
         remote::ask(&self.runtime, &self.mesh, key, command, question).await
     }
 
-    /// The marks of those shared messages that some session has taken. The caller sets the deadline.
-    pub(crate) async fn find_taken(&self, marks: Vec<u64>) -> HashSet<u64> {
+    /// Asks the coordinator of each partition. The caller sets the deadline.
+    pub(crate) async fn ask_all(&self, command: Command) -> Vec<Reply> {
         let partitions = Runtime::<Coordinator>::topic(&self.metadata.image())
             .map_or(0, |topic| topic.partitions.len());
         // Consecutive letters have consecutive hashes, so these keys reach every partition.
@@ -127,15 +127,15 @@ impl Sessions {
         let keys: Vec<Arc<str>> = letters.map(|letter| letter.to_string().into()).collect();
         let mut asking = Vec::new();
         for key in &keys {
-            asking.push(self.ask(
-                key,
-                Command::FindTaken {
-                    marks: marks.clone(),
-                },
-            ));
+            asking.push(self.ask(key, command.clone()));
         }
+        join_all(asking).await
+    }
+
+    /// The marks of those shared messages that some session has taken. The caller sets the deadline.
+    pub(crate) async fn find_taken(&self, marks: Vec<u64>) -> HashSet<u64> {
         let mut taken = HashSet::new();
-        for reply in join_all(asking).await {
+        for reply in self.ask_all(Command::FindTaken { marks }).await {
             if let Reply::Taken(marks) = reply {
                 taken.extend(marks);
             }

@@ -1,8 +1,9 @@
 //! Starts the fronts of AMQP, MQTT and STOMP.
 
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 
 use broker_config::listener::QueueProtocol;
+use broker_mqtt::Mqtt;
 use broker_stats::Survey;
 use broker_vhost as vhost;
 
@@ -15,7 +16,7 @@ impl Starting {
         &mut self,
         storage: &Storage,
         kafka: &Arc<broker_kafka::Front>,
-    ) -> (Arc<vhost::Front>, Survey) {
+    ) -> (Arc<vhost::Front>, Weak<Mqtt>, Survey) {
         let Parts {
             config,
             telemetry,
@@ -47,20 +48,21 @@ impl Starting {
             ),
             stop.clone(),
         )));
-        let devices = broker_mqtt::Parts {
+        let devices = Mqtt::start(broker_mqtt::Parts {
             config: broker_mqtt::Config::of(config),
             front: Arc::clone(&amqp),
             mesh: mesh.clone(),
             roster: storage.partitions.roster(),
             leaders: storage.leaders.clone(),
-        };
+        });
+        let mqtt_state = Arc::downgrade(&devices);
         let bound = sockets.take_queue_protocol(QueueProtocol::Mqtt, listeners);
         fronts.spawn(gate.before(mqtt::serve(devices, bound, telemetry, stop)));
         let bound = sockets.take_queue_protocol(QueueProtocol::Stomp, listeners);
         if let Some(stomp) = stomp::serve(bound, &amqp, config, telemetry, stop) {
             fronts.spawn(gate.before(stomp));
         }
-        (amqp, survey)
+        (amqp, mqtt_state, survey)
     }
 
     fn survey(

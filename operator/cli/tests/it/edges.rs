@@ -401,6 +401,7 @@ const ARROWS: [(&str, &[&str]); 57] = [
             "broker-runtime",
             "broker-stats",
             "machine",
+            "mqtt-wire",
         ],
     ),
     (
@@ -530,6 +531,7 @@ const ARROWS: [(&str, &[&str]); 57] = [
         &[
             "amqp-wire",
             "amqp10-wire",
+            "api",
             "broker-auth",
             "broker-config",
             "broker-coordinator",

@@ -6,12 +6,15 @@ use api::admin::{Message, MessageFilter, MessagePage, MessageSearch, MessagesFro
 use machine::access::acl::Operation;
 use machine::metadata::image::QueueKind;
 use machine::metadata::topology::retention;
+use machine::metadata::{MQTT_RETAINED_TOPIC, MQTT_SESSIONS_TOPIC};
 
 use super::{map, topic};
 use crate::object::{Kind, Object};
 use crate::problem::{Problem, Result};
 use crate::view::unit::{bytes, counted, time};
-use crate::view::{Card, Command, Field, Form, List, Notice, Page, Span, Table, Tone, line, row};
+use crate::view::{
+    Card, Command, Field, Form, Link, List, Notice, Page, Span, Table, Tone, line, row,
+};
 use crate::visit::Visit;
 
 pub(super) const KINDS: [Kind; 2] = [Kind::Topic, Kind::Queue];
@@ -61,6 +64,7 @@ pub(super) fn browse(visit: &Visit) -> Result<Page> {
         .with("tail", if is_tail { "" } else { "1" });
     let page = Page::about(object, "Messages")
         .live(is_tail)
+        .notices(mqtt_notice(object))
         .action(Span::button(
             if is_tail { "Stop the tail" } else { "Tail" },
             tail,
@@ -87,6 +91,17 @@ pub(super) fn browse(visit: &Visit) -> Result<Page> {
             .command(command(object, &search)),
         Err(problem) => page.card(Card::plain().add(form)).problem(problem),
     })
+}
+
+/// The internal topics of MQTT have pages of their own.
+fn mqtt_notice(object: Object<'_>) -> Option<Notice> {
+    let (title, path) = match (object.kind, object.name) {
+        (Kind::Topic, MQTT_RETAINED_TOPIC) => ("Retained messages", "retained"),
+        (Kind::Topic, MQTT_SESSIONS_TOPIC) => ("Sessions", "mqtt-sessions"),
+        _ => return None,
+    };
+    let notice = Notice::new(Tone::Info, "These records are in the brokers' own format.");
+    Some(notice.action(Span::button(title, Link::to(path))))
 }
 
 /// Text as it is, and other bytes in base64.

@@ -11,7 +11,7 @@ use crate::{assets, page};
 /// Each entry has a path, a title, and the SVG path of its icon.
 type Entry = (&'static str, &'static str, &'static str);
 
-const NAVIGATION: [(&str, &[Entry]); 4] = [
+const NAVIGATION: [(&str, &[Entry]); 5] = [
     (
         "",
         &[
@@ -56,6 +56,13 @@ const NAVIGATION: [(&str, &[Entry]); 4] = [
                 "M2 10h6l4-5h6l-2-2M8 10l4 5h6l-2 2",
             ),
             ("policies", "Policies", "M3 6h14M3 14h14M7 3v6M13 11v6"),
+        ],
+    ),
+    (
+        "MQTT",
+        &[
+            ("retained", "Retained", "M5 2h10v16l-5-4-5 4z"),
+            ("mqtt-sessions", "Sessions", "M6 2h8v16H6zM9 15h2"),
         ],
     ),
     (

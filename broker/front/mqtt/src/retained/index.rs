@@ -29,6 +29,7 @@ pub(super) struct Index {
 struct Entry {
     offset: Offset,
     bytes: u32,
+    payload_bytes: u32,
     qos: Qos,
     expires_at_ms: Option<i64>,
     value: Option<Bytes>,
@@ -37,6 +38,7 @@ struct Entry {
 /// A filter, and how far the search for it has come.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Search {
+    /// An empty one matches every topic.
     pub(crate) filter: Box<str>,
     /// The caller sets it to the topic of each message that it has dealt with.
     pub(crate) after: Option<String>,
@@ -54,6 +56,8 @@ pub(crate) enum Next {
 pub(crate) struct Found {
     pub(crate) topic: String,
     pub(crate) qos: Qos,
+    pub(crate) payload_bytes: u32,
+    pub(crate) expires_at_ms: Option<i64>,
     pub(super) offset: Offset,
     pub(super) bytes: u32,
     pub(super) value: Option<Bytes>,
@@ -92,6 +96,7 @@ impl Index {
             let entry = Entry {
                 offset: record.offset,
                 bytes: u32::try_from(value.len()).unwrap_or(u32::MAX),
+                payload_bytes: u32::try_from(message.payload.len()).unwrap_or(u32::MAX),
                 qos: message.qos,
                 expires_at_ms: message.expires_at_ms,
                 // A slice would keep its whole batch in memory.
@@ -118,10 +123,11 @@ impl Index {
         let from = search
             .after
             .as_deref()
+            .filter(|after| *after >= prefix)
             .map_or(Bound::Included(prefix), Bound::Excluded);
         let candidates = topics.range::<str, _>((from, Bound::Unbounded));
         let is_candidate = |topic: &str| {
-            if literal == filter {
+            if literal == filter && !filter.is_empty() {
                 topic == filter
             } else {
                 topic.starts_with(prefix)
@@ -131,7 +137,7 @@ impl Index {
             .take_while(|(topic, _)| is_candidate(topic))
             .enumerate()
         {
-            if topic::matches(filter, topic)
+            if (filter.is_empty() || topic::matches(filter, topic))
                 && entry.expires_at_ms.is_none_or(|at_ms| at_ms > now_ms)
             {
                 let Entry {
@@ -140,6 +146,8 @@ impl Index {
                 return Next::Found(Found {
                     topic: topic.to_string(),
                     qos,
+                    payload_bytes: entry.payload_bytes,
+                    expires_at_ms: entry.expires_at_ms,
                     offset,
                     bytes,
                     value: entry.value.clone(),
@@ -208,6 +216,7 @@ mod tests {
                 .collect();
             assert_eq!(found(&index, filter), expected, "{filter}");
         }
+        assert_eq!(found(&index, ""), topics);
         assert!(index.cached_bytes <= 100);
     }
 

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use api::admin::{MqttSession, MqttSessionSummary};
 use broker_auth::Author;
 use machine::metadata::image::{Broker, Image};
 use model::{BrokerId, TopicId};
@@ -113,6 +114,14 @@ pub(crate) enum Command {
     FindTaken {
         marks: Vec<u64>,
     },
+    /// The first sessions of the key's partition whose keys begin with `prefix`. Needs level 11.
+    List {
+        prefix: Arc<str>,
+        after: Option<Arc<str>>,
+        limit: usize,
+    },
+    /// Needs level 11.
+    Describe,
     /// This command and the next come from the coordinator itself.
     WillHandedOver,
     WillSent {
@@ -132,6 +141,8 @@ pub(crate) enum Reply {
     },
     Done,
     Taken(Vec<u64>),
+    Listed(Vec<MqttSessionSummary>),
+    Described(Option<Box<MqttSession>>),
     /// The connection does not own the session.
     Fenced,
     /// The coordinator has no room for it.

@@ -1,6 +1,7 @@
 //! The sessions of one partition. Pure: it takes commands and the time, and returns effects.
 
 mod connecting;
+mod describing;
 mod expiry;
 mod records;
 #[cfg(test)]
@@ -249,6 +250,12 @@ impl Table {
                 let taken = sessions.flat_map(|session| session.shared_marks.iter().copied());
                 Reply::Taken(taken.filter(|mark| asked.contains(mark)).collect())
             }
+            Command::List {
+                prefix,
+                after,
+                limit,
+            } => Reply::Listed(self.list(&prefix, after.as_deref(), limit, now_ms)),
+            Command::Describe => Reply::Described(self.describe(key, now_ms).map(Box::new)),
             Command::WillHandedOver => Reply::Done,
             Command::WillSent { connection } => {
                 if let Some(will) = self.due_wills.remove(&(key.clone(), connection)) {

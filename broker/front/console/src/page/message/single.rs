@@ -141,7 +141,7 @@ fn body(visit: &Visit, message: &Message) -> Card {
         .code(&text)
 }
 
-fn hex_dump(body: &[u8]) -> String {
+pub(crate) fn hex_dump(body: &[u8]) -> String {
     let lines = body
         .chunks(16)
         .take(HEX_BYTES_MAX / 16)

@@ -33,7 +33,7 @@ impl Table {
         })
     }
 
-    fn has_expired(&self, session: &Session, now_ms: i64) -> bool {
+    pub(super) fn has_expired(&self, session: &Session, now_ms: i64) -> bool {
         let can_expire = !self.is_held || session.head.expiry_s == 0;
         can_expire && session.head.ends_at_ms.is_some_and(|at_ms| at_ms <= now_ms)
     }
