@@ -58,14 +58,20 @@ impl Login {
 
     /// Makes the objects of an import. What they do later needs the rights of `author`.
     ///
-    /// An author that only a token has made an administrator has no rights to follow, so the broker takes its place.
+    /// If only a token has made the author an administrator, that tag becomes a grant, which a mandate keeps.
     pub fn importing(author: &Author) -> Self {
-        let lasting = match author.is_importer {
-            true => author.clone(),
-            false => Author::broker(&author.name),
+        let tags = (!author.is_importer).then(|| Arc::from(ADMINISTRATOR));
+        let importer = Author {
+            is_importer: true,
+            checks_acls: false,
+            ..author.clone()
         };
         Self {
-            author: Some(lasting.into()),
+            author: Some(importer.into()),
+            grants: Grants {
+                tags: tags.into_iter().collect(),
+                ..Grants::default()
+            },
             ..Self::trusted(&author.name)
         }
     }

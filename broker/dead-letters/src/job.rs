@@ -195,16 +195,24 @@ impl DeadLetters {
         }
     }
 
-    /// Fails the job if its author has lost a right that it needs.
+    /// Fails the job if its author has lost a right that it needs. On a broker that is cut off, the job is tried again.
     pub(crate) async fn check_rights(
         &self,
         job: &Job,
         guard: &mut MandateGuard,
     ) -> Result<(), Error> {
-        let Some(mandate) = &job.mandate else {
+        let mandate = job.mandate.as_ref();
+        let Some(mandate) = mandate.filter(|mandate| !mandate.is_of_broker()) else {
             return Ok(());
         };
-        let checked = guard.check(&self.0.parts.metadata, mandate).await;
+        let metadata = &self.0.parts.metadata;
+        // Stale metadata could miss a revocation, or lack a right and so fail the job for good.
+        if !metadata.await_freshness(Instant::now()).await {
+            return Err(Error::NotAnswered(
+                "the rights of the job's author are unknown, because this broker is cut off from the cluster".to_owned(),
+            ));
+        }
+        let checked = guard.check(metadata, mandate).await;
         checked.map_err(|cause| Error::Invalid(format!("the job has stopped, because {cause}")))
     }
 

@@ -109,7 +109,7 @@ struct Inner {
     image: watch::Sender<Arc<Image>>,
     /// See [`Handle::watch_rights`].
     rights: watch::Sender<()>,
-    judge: std::sync::OnceLock<Judge>,
+    judge: std::sync::OnceLock<Box<dyn Judge>>,
     keeper: Keeper,
     submissions: Submissions,
     /// See [`Handle::leadership`].

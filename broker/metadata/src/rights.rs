@@ -11,8 +11,14 @@ use tokio::sync::watch;
 
 use super::Handle;
 
-/// Decides whether a mandate holds now. The error says which right its author lacks.
-pub type Judge = Box<dyn Fn(Arc<Mandate>) -> BoxFuture<'static, Result<(), String>> + Send + Sync>;
+/// Decides about mandates, by this broker's settings and metadata.
+pub trait Judge: Send + Sync {
+    /// As [`Handle::check_mandate`].
+    fn check<'a>(&'a self, mandate: &'a Mandate) -> BoxFuture<'a, Result<(), String>>;
+
+    /// As [`Handle::needs_lease`].
+    fn needs_lease(&self, mandate: &Mandate) -> bool;
+}
 
 /// The checks of one running flow. It asks again only after a change of rights.
 #[derive(Default)]
@@ -39,7 +45,7 @@ impl Handle {
     }
 
     /// Until this is called, every mandate holds.
-    pub fn judge_mandates(&self, judge: Judge) {
+    pub fn judge_mandates(&self, judge: Box<dyn Judge>) {
         self.0.judge.get_or_init(|| judge);
     }
 
@@ -47,9 +53,15 @@ impl Handle {
     /// The right that the mandate's author lacks, as a clause that begins with "its author".
     pub async fn check_mandate(&self, mandate: &Arc<Mandate>) -> Result<(), String> {
         match self.0.judge.get() {
-            Some(judge) => judge(Arc::clone(mandate)).await,
+            Some(judge) => judge.check(mandate).await,
             None => Ok(()),
         }
+    }
+
+    /// Whether the mandate's flow, as its author's connection, must stop on a broker that would miss a revocation.
+    pub fn needs_lease(&self, mandate: &Mandate) -> bool {
+        let judge = self.0.judge.get();
+        judge.is_some_and(|judge| judge.needs_lease(mandate))
     }
 
     /// Why the queue may not read its source topic now.
@@ -87,6 +99,19 @@ mod tests {
 
     use super::*;
 
+    struct Counting(Arc<AtomicUsize>);
+
+    impl Judge for Counting {
+        fn check<'a>(&'a self, _: &'a Mandate) -> BoxFuture<'a, Result<(), String>> {
+            self.0.fetch_add(1, Ordering::Relaxed);
+            std::future::ready(Ok(())).boxed()
+        }
+
+        fn needs_lease(&self, _: &Mandate) -> bool {
+            false
+        }
+    }
+
     #[tokio::test]
     async fn only_a_change_of_rights_wakes_connections_and_asks_the_judge_again() {
         let image = Image {
@@ -97,11 +122,7 @@ mod tests {
             Handle::in_memory(BrokerId(0), image),
             Arc::new(AtomicUsize::new(0)),
         );
-        let counted = Arc::clone(&asked);
-        metadata.judge_mandates(Box::new(move |_| {
-            counted.fetch_add(1, Ordering::Relaxed);
-            std::future::ready(Ok(())).boxed()
-        }));
+        metadata.judge_mandates(Box::new(Counting(Arc::clone(&asked))));
         let (rights, mandate) = (metadata.watch_rights(), Arc::new(Mandate::of_broker("b")));
         let mut guard = MandateGuard::default();
         guard.check(&metadata, &mandate).await.unwrap();

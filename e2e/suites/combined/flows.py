@@ -34,7 +34,9 @@ class Scene:
 
     def __init__(self, cluster: Standalone, is_by_group: bool = False) -> None:
         self.cluster, self.broker, self.name = cluster, cluster.brokers[1], f"s{next(_numbers)}x"
-        self.user, self.secret, self.is_token = self.name, PASSWORD, False
+        self.user, self.secret, self.is_token, self.cookie = self.name, PASSWORD, False, ""
+        # A token of the clerk that has the tag `administrator`, and the way by which the test takes a right.
+        self.administrator_token, self.way = "", ""
         # The console asks an administrator for no ACL.
         self.tags = {self.user: ["administrator", "impersonator"], f"{self.user}-clerk": ["management"]}
         self.allow = {"resource": "topic", "name": self.name, "is_prefix": True, "operation": "all"}
@@ -86,6 +88,20 @@ class Scene:
     def own_request(self, listener: str, method: str, path: str, body: Any) -> None:
         self.broker.http(listener, method, path, body, login(self.user, self.secret))
 
+    def console(self, path: str, form: Any = None) -> str:
+        """A page of the clerk's session."""
+        if path != "login" and not self.cookie:
+            self.console("login", {"user": f"{self.user}-clerk", "password": PASSWORD})
+        host = f"{HOST}:{self.broker.ports['MANAGEMENT']}"
+        headers = {"Origin": f"https://{host}", "Cookie": self.cookie}
+        with contextlib.closing(http.client.HTTPSConnection(host, context=trusting(self.broker.folder))) as connection:
+            connection.request("POST" if form else "GET", f"/console/{path}", urllib.parse.urlencode(form) if form else None, headers)
+            answer = connection.getresponse()
+            text = answer.read().decode()
+        assert answer.status < 400, text
+        self.cookie = self.cookie or answer.headers["Set-Cookie"].split(";")[0]
+        return text
+
     def client(self, kind: Any) -> Any:
         return self.resources.enter_context(contextlib.closing(kind(self.broker)))
 
@@ -96,7 +112,7 @@ class Scene:
 class Flow:
     """It runs once it is made."""
 
-    # The code that it stands for.
+    # The code that it stands for: a file with a call, or a crate with a variant.
     kinds: ClassVar[tuple[str, ...]] = ()
     stops_by: ClassVar[set[str]]
     # With these it cannot start.
@@ -133,7 +149,7 @@ class Receiver(Flow):
 
 
 class KafkaFetch(Receiver):
-    kinds, stops_by = ("front/kafka changes",), BY_ACL | BY_LOGIN
+    kinds, stops_by = ("front/kafka/src/connection.rs changes",), BY_ACL | BY_LOGIN
 
     def __init__(self, scene: Scene) -> None:
         self.errors: list[Any] = []
@@ -162,7 +178,8 @@ class KafkaFetch(Receiver):
 
 
 class AmqpConsumer(Receiver):
-    kinds, stops_by = ("front/amqp changes", "front/amqp Revocation"), BY_ACL | BY_LOGIN | {PERMISSION}
+    kinds = ("front/amqp/src/connection.rs changes", "front/amqp/src/connection.rs Revocation")
+    stops_by = BY_ACL | BY_LOGIN | {PERMISSION}
 
     def __init__(self, scene: Scene) -> None:
         channel = scene.own_channel()
@@ -183,7 +200,7 @@ class AmqpImpersonator(Flow):
     stops_by = set(WAYS)
 
     def __init__(self, scene: Scene) -> None:
-        self.key, self.channel = scene.name, scene.own_channel()
+        self.scene, self.key, self.channel = scene, scene.name, scene.own_channel()
 
     def await_passage(self, body: bytes) -> None:
         self.channel.basic_publish("amq.topic", self.key, b"own", pika.BasicProperties(user_id="app"))
@@ -194,13 +211,15 @@ class AmqpImpersonator(Flow):
         except (pika.exceptions.ChannelClosedByBroker, pika.exceptions.ConnectionClosedByBroker) as closed:
             return str(closed.reply_text)
         except pika.exceptions.StreamLostError:
-            # This client reads nothing while it is idle, so it may write before it sees the close.
+            # This client reads nothing while it is idle, so it may write before it sees the close. The other ways close only the channel.
+            if self.scene.way not in BY_LOGIN:
+                raise
             return "the connection is closed"
         raise AssertionError("a message has passed without the right")
 
 
 class Amqp10Receiver(Receiver):
-    kinds: ClassVar[tuple[str, ...]] = ("front/amqp10 Revocation", "front/amqp10 Source::Queue")
+    kinds: ClassVar[tuple[str, ...]] = ("front/amqp10/src/connection.rs Revocation", "front/amqp10 Source::Queue")
     stops_by, address = BY_ACL | BY_LOGIN | {PERMISSION}, "/queues/{}"
 
     def __init__(self, scene: Scene) -> None:
@@ -236,7 +255,7 @@ class Amqp10Replies(Flow):
 
 
 class StompConsumer(Receiver):
-    kinds: ClassVar[tuple[str, ...]] = ("front/stomp Revocation",)
+    kinds: ClassVar[tuple[str, ...]] = ("front/stomp/src/connection.rs Revocation",)
     stops_by, destination = BY_ACL | BY_LOGIN | {PERMISSION}, "/amq/queue/{}"
 
     def __init__(self, scene: Scene) -> None:
@@ -254,7 +273,7 @@ class StompSubscription(StompConsumer):
 
 
 class MqttSession(Receiver):
-    kinds: ClassVar[tuple[str, ...]] = ("front/mqtt Revocation", "front/mqtt Source::SessionQueue")
+    kinds: ClassVar[tuple[str, ...]] = ("front/mqtt/src/connection/login.rs Revocation", "front/mqtt Source::SessionQueue")
     stops_by, topic_filter, qos = BY_LOGIN | {PERMISSION, TOPIC_PERMISSION}, "{}", 1
 
     def __init__(self, scene: Scene) -> None:
@@ -277,7 +296,7 @@ class MqttShared(MqttSession):
 class FedQueue(Flow):
     """Each record becomes a dead letter at once, in a queue that needs no ACL."""
 
-    kinds: ClassVar[tuple[str, ...]] = ("vhost mandate", "queue MandateGuard")
+    kinds: ClassVar[tuple[str, ...]] = ("vhost/src/topology/queue/declarer.rs mandate", "queue/src/quorum/feeder.rs MandateGuard")
     stops_by = BY_ACL | {DELETED}
 
     def __init__(self, scene: Scene) -> None:
@@ -317,15 +336,30 @@ class FedQueueOfAdminApi(FedQueue):
 
 
 class FedQueueOfImport(FedQueue):
-    kinds, stops_by = ("front/management importer",), {PERMISSION, ROLE, DELETED}
+    kinds: ClassVar[tuple[str, ...]] = ("front/management/src/definition.rs importer",)
+    stops_by = {PERMISSION, ROLE, DELETED}
 
     def declare(self) -> None:
         queue = {"vhost": "/", "name": self.name, "durable": True, "auto_delete": False, "arguments": self.arguments | {"x-queue-type": "quorum"}}
-        self.scene.own_request("MANAGEMENT", "POST", "/api/definitions", {"queues": [queue]})
+        self.scene.broker.http("MANAGEMENT", "POST", "/api/definitions", {"queues": [queue]}, login(*self.importer()))
+
+    def importer(self) -> tuple[str, str]:
+        return self.scene.user, self.scene.secret
+
+
+class FedQueueOfImportByToken(FedQueueOfImport):
+    """Only a token makes the importer an administrator, so its stored tags do not count."""
+
+    kinds, stops_by = (), {PERMISSION, DELETED}
+
+    def importer(self) -> tuple[str, str]:
+        return f"{self.scene.user}-clerk", self.scene.administrator_token
 
 
 class ShovelFromQueue(Flow):
-    kinds: ClassVar[tuple[str, ...]] = ("front/management author", "front/amqp log_in_as", "shovel log_in_as", "shovel Origin::Queue")
+    kinds: ClassVar[tuple[str, ...]] = (
+        "front/management/src/parameter.rs author", "front/amqp/src/in_process.rs log_in_as", "shovel/src/service/storing.rs log_in_as", "shovel Origin::Queue",
+    )  # fmt: skip
     stops_by = {ACL, DENY, PERMISSION, DELETED}
     lacks: ClassVar[set[str]] = {GROUP}
 
@@ -389,24 +423,12 @@ class Job(Flow):
         return source, to
 
     def start_in_console(self, scene: Scene, query: str, confirm: str = "") -> None:
-        host = f"{HOST}:{scene.broker.ports['MANAGEMENT']}"
-        headers = {"Origin": f"https://{host}"}
-
-        def request(path: str, form: Any = None) -> tuple[Any, str]:
-            with contextlib.closing(http.client.HTTPSConnection(host, context=trusting(scene.broker.folder))) as connection:
-                connection.request("POST" if form else "GET", f"/console/{path}", urllib.parse.urlencode(form) if form else None, headers)
-                answer = connection.getresponse()
-                text = answer.read().decode()
-            assert answer.status < 400, text
-            return answer, text
-
-        headers["Cookie"] = request("login", {"user": f"{scene.user}-clerk", "password": PASSWORD})[0].headers["Set-Cookie"].split(";")[0]
-        token = re.findall(r'name="token" value="(.+?)"', request("topic-new")[1])[0]
-        request(f"replay?{query}", {"token": token, "id": "job", "counted": LETTERS, "rate": RATE} | ({"confirm": confirm} if confirm else {}))
+        token = re.findall(r'name="token" value="(.+?)"', scene.console("topic-new"))[0]
+        scene.console(f"replay?{query}", {"token": token, "id": "job", "counted": LETTERS, "rate": RATE} | ({"confirm": confirm} if confirm else {}))
 
 
 class JobOfAdminApi(Job):
-    kinds, stops_by = ("front/admin mandate", "dead-letters MandateGuard"), {ROLE, DELETED}
+    kinds, stops_by = ("front/admin/src/gate.rs mandate", "dead-letters/src/queue.rs MandateGuard"), {ROLE, DELETED}
 
     def __init__(self, scene: Scene) -> None:
         source, to = self.fill(scene)
@@ -415,7 +437,7 @@ class JobOfAdminApi(Job):
 
 
 class QueueJobOfConsole(Job):
-    kinds, stops_by = ("front/console mandate",), {PERMISSION, ROLE, DELETED}
+    kinds, stops_by = ("front/console/src/backend.rs mandate",), {PERMISSION, ROLE, DELETED}
 
     def __init__(self, scene: Scene) -> None:
         source, to = self.fill(scene)
@@ -424,7 +446,7 @@ class QueueJobOfConsole(Job):
 
 
 class TopicJobOfConsole(Job):
-    stops_by, lacks = {ACL, DENY, ROLE, DELETED}, {GROUP}
+    kinds, stops_by, lacks = ("dead-letters/src/job.rs MandateGuard",), {ACL, DENY, ROLE, DELETED}, {GROUP}
 
     def __init__(self, scene: Scene) -> None:
         topic = f"{scene.name}.dlq"

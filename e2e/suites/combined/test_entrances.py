@@ -50,8 +50,12 @@ def plugin_broker(has_acls):
 
 
 def sources(folder):
+    return list(sources_by_path(folder).values())
+
+
+def sources_by_path(folder):
     files = (path for path in (SOURCE / folder).rglob("*.rs") if not re.search("test|simulation", str(path.relative_to(SOURCE))))
-    return [path.read_text().split("#[cfg(test)]\nmod tests {")[0] for path in files]
+    return {path.relative_to(SOURCE): path.read_text().split("#[cfg(test)]\nmod tests {")[0] for path in files}
 
 
 def routes(front):

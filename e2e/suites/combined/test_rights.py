@@ -12,10 +12,10 @@ import pika
 from flows import ACL, DELETED, DENY, EXPIRED, GROUP, PERMISSION, ROLE, TOPIC_PERMISSION, FedQueue, Scene
 from lib.api import GUEST, Refused
 from lib.cluster import LISTENERS, PASSWORD, Single, Standalone
-from lib.wait import until
+from lib.wait import eventually, until
 from lib.wire.stomp import read_frame
 from talks import Stomp
-from test_entrances import SOURCE, provider, sources, variants
+from test_entrances import AUTHORIZER, provider, sources_by_path, variants
 
 SETTINGS = {
     "sasl.enabled.mechanisms": "SCRAM-SHA-512,OAUTHBEARER",
@@ -30,9 +30,9 @@ TOKEN_SECONDS = (8, 24, 72)
 # The calls by which code begins to act for a user, or follows its rights.
 CALLS = r"\b(Revocation|MandateGuard)::(?:new|default)\(|security\s*\.(changes|author|importer|mandate|log_in_as)\("
 WITHOUT_ROW = {
-    "vhost changes": "the fronts' Revocation",
-    "front/mqtt author": "a will: test_entrances_later.Wills",
-    "front/mqtt log_in_as": "a will: test_entrances_later.Wills",
+    "vhost/src/revocation.rs changes": "the fronts' Revocation",
+    "front/mqtt/src/sessions/will.rs author": "a will: test_entrances_later.Wills",
+    "front/mqtt/src/sessions/will.rs log_in_as": "a will: test_entrances_later.Wills",
     "front/amqp10 Source::Management": "each request is checked",
 }
 EVERYTHING = dict.fromkeys(("configure", "write", "read"), ".*")
@@ -60,6 +60,7 @@ class Secured(unittest.TestCase):
         running = [row(scene) for row in rows if row.__name__.endswith("Console")]
         if way in (GROUP, EXPIRED):
             scene.secret, scene.is_token = provider().token(scene.user, seconds=seconds, groups=[scene.name]), True
+        scene.way, scene.administrator_token = way, provider().token(f"{scene.user}-clerk", "tag:administrator", seconds=seconds, groups=[])
         self.ends = time.time() + seconds - 2
         self.witness = scene.client(Stomp).log_in(scene.user, scene.secret)
         running += [row(scene) for row in rows if not row.__name__.endswith("Console")]
@@ -128,8 +129,33 @@ class Secured(unittest.TestCase):
         self.assertEqual(status, f"its author '{scene.user}' has lost the right Read on topic '{scene.name}'")
         feed.declare()
         self.assertEqual(feed.denial(), status)
+        self.assertIn("The queue is not fed, because its author", scene.console(f"queue?name={feed.name}"))
         scene.grant()
         feed.await_passage(body)
+        self.assertNotIn("not fed", scene.console(f"queue?name={feed.name}"))
+
+    def test_a_replay_to_every_origin_needs_no_right_to_a_later_queue(self):
+        scene, job = self.scene(), flows.Job(None)
+        scene.names, letters, origin = "^[^z]", scene.queue("letters"), f"{scene.name}.origin"
+        # The streams of other tests are queues too.
+        scene.acls = [scene.allow | {"name": "s"}]
+        scene.grant()
+        scene.channel.queue_declare(origin, durable=True, arguments={"x-message-ttl": 0, "x-dead-letter-exchange": "", "x-dead-letter-routing-key": letters})
+        channel = scene.channel.connection.channel()
+        for _ in range(flows.LETTERS):
+            channel.basic_publish("", origin, b"x")
+        until("the letters", lambda: channel.queue_declare(letters, passive=True).method.message_count == flows.LETTERS)
+        job.start_in_console(scene, f"kind=queue&name={letters}")
+        job.watch(scene, letters, "?vhost=%2F")
+        channel.queue_declare("z", durable=True)
+        scene.resources.callback(channel.queue_delete, "z")
+        # Any change of rights makes the job check its mandate again.
+        scene.keys = "^.*"
+        scene.grant()
+        job.await_passage(b"")
+        scene.names = "letters$"
+        scene.grant()
+        self.assertIn("every queue", job.await_stop(b""))
 
     def test_a_new_user_of_the_same_name_gets_a_fed_queue_only_by_declaring_it(self):
         scene, feed, body, status = self.stopped_feed(lambda scene: self.cluster.admin("DELETE", f"users/{scene.user}"))
@@ -161,6 +187,23 @@ class Secured(unittest.TestCase):
                     self.cluster.admin("GET", f"users/by-{name}")
 
 
+class CutOff(unittest.TestCase):
+    def test_a_job_waits_while_its_broker_would_miss_a_revocation(self):
+        cluster = Standalone(2, {"share.coordinator.state.topic.replication.factor": 1}).secured()
+        cluster.settings["controller.quorum.voters"] = f"1@{cluster.brokers[1].address('PEER')}"
+        self.enterContext(cluster)
+        cluster.add_user("app", ["s"])
+        scene = Scene(cluster)
+        # Broker 0 gets the job, its state and its queues.
+        cluster.admin("POST", "brokers/1/drain")
+        job = flows.JobOfAdminApi(scene)
+        job.await_passage(b"")
+        with cluster.killed(1):
+            until("the pause", lambda: "the rights of the job's author are unknown" in cluster.brokers[0].log.read_text())
+        eventually(job.status)
+        job.await_passage(b"")
+
+
 class WithoutAuthorizer(unittest.TestCase):
     def start(self, settings=None):
         self.broker = self.enterContext(contextlib.closing(Single(settings)))
@@ -177,24 +220,82 @@ class WithoutAuthorizer(unittest.TestCase):
         self.broker.produce("t", [b"x"])
         until("the record", lambda: self.broker.admin("GET", "vhosts/%2F/queues/q")["ready"] == count)
 
-    def test_a_fed_queue_follows_the_permission_for_its_topic(self):
+    def put_user(self, name, acls=(), read=".*"):
+        self.broker.admin("PUT", f"users/{name}", {"password": PASSWORD, "grants": {"acls": acls, "permissions": {"/": EVERYTHING | {"read": read}}}})
+
+    def start_feed_of_ann(self):
         self.start()
         self.broker.topic("t")
-        self.broker.admin("PUT", "users/ann", {"password": PASSWORD, "grants": {"permissions": {"/": EVERYTHING}}})
+        self.put_user("ann")
         self.declare("ann", PASSWORD)
         self.await_fed(1)
-        self.broker.http("MANAGEMENT", "PUT", "/api/permissions/%2F/ann", EVERYTHING | {"read": "^q$"}, GUEST)
+
+    def restart(self, settings):
+        self.broker.settings = settings
+        self.broker.cluster.configure(self.broker)
         self.broker.restart(is_killed=False)
+
+    def test_a_fed_queue_follows_the_permission_for_its_topic_also_if_the_definitions_file_lists_it(self):
+        self.start_feed_of_ann()
+        self.put_user("ann", read="^q$")
+        file = self.broker.folder / "definitions.json"
+        file.write_text(json.dumps({"queues": [{"vhost": "/", "name": "q", "durable": True, "auto_delete": False, "arguments": FED}]}))
+        self.restart({"millrace.definitions.file": file})
+        until("the import", lambda: re.search(r"definitions loaded.*imported=1", self.broker.log.read_text()))
         self.assertIn("has lost the right Read on topic 't'", self.denial())
+        self.assertEqual(self.broker.admin("GET", "health")["queues_not_fed"]["first"], [{"vhost": "/", "name": "q"}])
+        with self.assertRaisesRegex(Refused, "not healthy: queues not fed"):
+            self.broker.millrace("cluster", "health")
         self.broker.produce("t", [b"x"])
         until("the stop", lambda: "the queue is not fed" in self.broker.log.read_text())
         self.declare("guest", "guest")
         self.await_fed(3)
+        self.assertEqual(self.broker.admin("GET", "health")["queues_not_fed"]["count"], 0)
+
+    def test_a_fed_queue_follows_each_switch_of_the_authorizer(self):
+        self.start_feed_of_ann()
+        authorizer = AUTHORIZER | {"super.users": "User:ANONYMOUS"}
+        self.restart(authorizer | {"millrace.authorizer.exempt.listeners": "AMQP"})
+        self.await_fed(2)
+        self.restart(authorizer)
+        self.assertIn("has lost the right Read", self.denial())
+        self.put_user("bob", [{"resource": "topic", "name": "t", "operation": "read"}], read="^q$")
+        self.declare("bob", PASSWORD)
+        self.await_fed(3)
+        self.restart({})
+        self.assertIn("'bob' has lost the right Read", self.denial())
+        self.put_user("bob")
+        self.await_fed(4)
+
+    def test_a_stored_user_inherits_no_fed_queue_from_a_deleted_user_of_the_file(self):
+        self.start()
+        self.declare("guest", "guest")
+        self.put_user("guest")
+        self.assertIsNone(self.denial())
+        self.broker.admin("DELETE", "users/guest")
+        self.put_user("guest")
+        self.assertEqual(self.denial(), "its author 'guest' is deleted")
 
     def test_the_scopes_of_a_token_go_on_feeding_its_queue(self):
-        self.start(provider().settings)
+        self.start(provider().settings | {"sasl.oauthbearer.clock.skew.seconds": 0})
         self.broker.topic("t")
-        self.declare("device", provider().token("device", "configure:%2F/q", "read:%2F/t"))
+        tokens = []
+
+        def declare_by_new_token():
+            tokens.append(provider().token("device", "configure:%2F/q", "read:%2F/t", seconds=4))
+            self.declare("device", tokens[-1])
+            return True
+
+        def has_expired():
+            try:
+                self.declare("device", tokens[-1])
+            except pika.exceptions.AMQPError as error:
+                return "ACCESS_REFUSED" in repr(error)
+
+        until("the declaration", declare_by_new_token, despite=(pika.exceptions.AMQPError,))
+        until("the expiry", has_expired)
+        # A change of rights makes the feed check its mandate again.
+        self.put_user("ann")
         self.await_fed(1)
 
     def test_a_user_of_the_file_that_is_stored_loses_its_unstated_rights(self):
@@ -219,8 +320,7 @@ class WithoutAuthorizer(unittest.TestCase):
 
 class Table(unittest.TestCase):
     def test_every_kind_of_flow_has_a_row(self):
-        crates = [str(path.parent.relative_to(SOURCE)) for pattern in ("*/src", "front/*/src") for path in SOURCE.glob(pattern)]
-        kinds = {f"{crate} {''.join(call)}" for crate in crates for text in sources(f"{crate}/src") for call in re.findall(CALLS, text)}
+        kinds = {f"{path} {''.join(call)}" for path, text in sources_by_path("").items() for call in re.findall(CALLS, text)}
         for crate, enum, path in ("front/mqtt", "Source", "subscriptions.rs"), ("front/amqp10", "Source", "link.rs"), ("shovel", "Origin", "parameter/shovel.rs"):
             kinds |= {f"{crate} {variant}" for variant in variants(enum, f"{crate}/src/{path}")}
         self.assertEqual(kinds, {kind for row in flows.rows() for kind in row.kinds} | {*WITHOUT_ROW})

@@ -20,6 +20,9 @@ pub struct Health {
     pub queues_unavailable: Named<QueueName>,
     /// Quorum queues that have a majority but miss a member.
     pub queues_degraded: Named<QueueName>,
+    /// Topic-fed queues whose declarer has lost a right. Retention does not wait for them.
+    #[serde(default)]
+    pub queues_not_fed: Named<QueueName>,
     /// Brokers below their free-space reserve. Each refuses producers, and blocks the publishers of the whole cluster.
     #[serde(default)]
     pub disks_full: Named<i32>,

@@ -4,6 +4,7 @@ use machine::metadata::image::Image;
 use machine::metadata::security::{Author, AuthorAccount as Account};
 
 use super::Security;
+use crate::grants::Grants;
 use crate::login::ADMINISTRATOR;
 use crate::{Login, Origin, Proof};
 
@@ -42,6 +43,15 @@ impl Security {
     /// # Errors
     /// The user is gone, or an importer is no administrator any more. The text says so.
     pub async fn log_in_as(&self, author: &Author) -> Result<Login, String> {
+        self.log_in_with_grants(author, Grants::default()).await
+    }
+
+    /// As [`Self::log_in_as`], with the grants that the author's token had.
+    pub(super) async fn log_in_with_grants(
+        &self,
+        author: &Author,
+        grants: Grants,
+    ) -> Result<Login, String> {
         let file = match author.account {
             Account::UsersFile => self.logins().users().await.entries(),
             _ => Vec::new(),
@@ -63,8 +73,9 @@ impl Security {
             }
             Account::Named => present,
             Account::Broker => Login::trusted(name),
-            _ => return Err(format!("its author '{name}' is deleted")),
+            _ => return Err(deleted(author)),
         };
+        let login = login.with_grants(grants);
         let login = match author.is_importer {
             true if !login.has_tag(ADMINISTRATOR) => {
                 return Err(format!("its author '{name}' is no administrator any more"));
@@ -74,6 +85,10 @@ impl Security {
         };
         Ok(login.acting_for(Some(author.clone().into())))
     }
+}
+
+pub(super) fn deleted(author: &Author) -> String {
+    format!("its author '{}' is deleted", author.name)
 }
 
 /// The tags of a token end with the token, so they do not count.

@@ -1,18 +1,45 @@
 //! Makes the mandate of a fed queue or a job, and decides whether it still holds.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::pin::Pin;
+use std::sync::{Arc, Weak};
 
 use api::oauth::Scope;
 use broker_metadata::Judge;
 use machine::access::Action;
 use machine::metadata::image::{Image, Listener as Kind};
-use machine::metadata::security::{AuthorAccount, Mandate, Need};
+use machine::metadata::security::{Mandate, Need};
 
-use super::Security;
+use super::{Inner, Security, author};
 use crate::grants::Grants;
 use crate::topics::{self, Use};
 use crate::{Listener, Login, Origin, Permissions, Rights};
+
+/// The metadata handle keeps the judge, so a strong reference would keep both alive.
+struct WeakSecurity(Weak<Inner>);
+
+impl Judge for WeakSecurity {
+    fn check<'a>(
+        &'a self,
+        mandate: &'a Mandate,
+    ) -> Pin<Box<dyn Future<Output = Result<(), String>> + Send + 'a>> {
+        Box::pin(async move {
+            match self.0.upgrade().map(Security) {
+                Some(security) => security.check_mandate(mandate).await,
+                // The broker is stopping.
+                None => std::future::pending().await,
+            }
+        })
+    }
+
+    fn needs_lease(&self, mandate: &Mandate) -> bool {
+        let needs_lease = |security: Security| match security.listener_of(mandate) {
+            Some(listener) => listener.needs_lease(),
+            None => security.has_authorizer(),
+        };
+        !mandate.is_of_broker() && self.0.upgrade().map(Security).is_none_or(needs_lease)
+    }
+}
 
 impl Security {
     /// For a flow that `login` starts, and that outlasts its request.
@@ -21,6 +48,9 @@ impl Security {
         Arc::new(Mandate {
             author: self.author(origin, login),
             address: origin.address.ip(),
+            listener: (!login.is_of_author()).then(|| Arc::clone(&origin.listener.name)),
+            is_exempt: self.has_authorizer() && !origin.listener.checks_acls,
+            is_author_deleted: false,
             groups: grants.groups.to_vec(),
             tags: grants.tags.to_vec(),
             scopes: grants.scopes.iter().map(Scope::to_string).collect(),
@@ -28,35 +58,39 @@ impl Security {
         })
     }
 
-    /// The metadata handle keeps the judge, so a strong reference would keep both alive.
-    pub(super) fn judge(&self) -> Judge {
-        let weak = Arc::downgrade(&self.0);
-        Box::new(move |mandate| {
-            let security = weak.upgrade().map(Self);
-            Box::pin(async move {
-                match security {
-                    Some(security) => security.check_mandate(&mandate).await,
-                    // The broker is stopping.
-                    None => std::future::pending().await,
-                }
-            })
-        })
+    pub(super) fn judge(&self) -> Box<dyn Judge> {
+        Box::new(WeakSecurity(Arc::downgrade(&self.0)))
+    }
+
+    fn listener_of(&self, mandate: &Mandate) -> Option<&Arc<Listener>> {
+        self.listeners().named(mandate.listener.as_deref()?)
+    }
+
+    /// Whether ACLs would decide about the mandate's request now. They never decide about an import.
+    fn checks_acls(&self, mandate: &Mandate) -> bool {
+        match self.listener_of(mandate) {
+            Some(listener) => listener.checks_acls,
+            None => self.has_authorizer() && !mandate.is_exempt && !mandate.author.is_importer,
+        }
     }
 
     async fn check_mandate(&self, mandate: &Mandate) -> Result<(), String> {
         let author = &mandate.author;
-        if author.account == AuthorAccount::Broker {
+        if mandate.is_of_broker() {
             return Ok(());
         }
-        let login = self.log_in_as(author).await?;
+        if mandate.is_author_deleted {
+            return Err(author::deleted(author));
+        }
         let scope = |text: &String| Scope::parse(text, |_| None);
-        let login = login.with_grants(Grants {
+        let grants = Grants {
             groups: mandate.groups.as_slice().into(),
             tags: mandate.tags.as_slice().into(),
             scopes: mandate.scopes.iter().filter_map(scope).collect(),
-        });
+        };
+        let login = self.log_in_with_grants(author, grants).await?;
         let origin = Origin {
-            listener: Listener::in_process(Kind::Amqp, author.checks_acls),
+            listener: Listener::in_process(Kind::Amqp, self.checks_acls(mandate)),
             address: (mandate.address, 0).into(),
         };
         let (image, permissions) = (self.image(), Permissions::new(self, origin, &login));
@@ -75,11 +109,14 @@ impl Security {
 fn is_met(image: &Image, login: &Login, permissions: &Permissions, need: &Need) -> bool {
     let mut compiled = BTreeMap::new();
     let mut permits = |vhost: &str, action: Action, name: &str| {
-        image.vhosts.get_key_value(vhost).is_some_and(|(key, of)| {
-            let compile = || Rights::new(login, vhost, &of.granted(&login.name));
-            let rights = compiled.entry(Arc::clone(key)).or_insert_with(compile);
-            rights.allow(action, name)
-        })
+        image
+            .vhosts
+            .get_key_value(vhost)
+            .is_some_and(|(key, found)| {
+                let compile = || Rights::new(login, vhost, &found.granted(&login.name));
+                let rights = compiled.entry(Arc::clone(key)).or_insert_with(compile);
+                rights.allow(action, name)
+            })
     };
     match need {
         Need::Tag(tags) => tags.iter().any(|tag| login.has_tag(tag)),
@@ -103,10 +140,14 @@ fn is_met(image: &Image, login: &Login, permissions: &Permissions, need: &Need) 
             vhost,
             name,
         } => permits(vhost, *action, name),
-        Need::EveryQueue { action, vhost } => {
-            let found = image.vhosts.get(vhost.as_str());
-            found.is_some_and(|of| of.queues.keys().all(|name| permits(vhost, *action, name)))
-        }
+        Need::EveryQueue {
+            action,
+            vhost,
+            next_queue_id,
+        } => image.vhosts.get(vhost.as_str()).is_some_and(|found| {
+            let mut queues = found.queues.values();
+            queues.all(|queue| queue.id >= *next_queue_id || permits(vhost, *action, &queue.name))
+        }),
     }
 }
 
@@ -122,7 +163,7 @@ fn described(need: &Need) -> String {
             vhost,
             name,
         } => format!("the permission to {action} '{name}' in vhost '{vhost}'"),
-        Need::EveryQueue { action, vhost } => {
+        Need::EveryQueue { action, vhost, .. } => {
             format!("the permission to {action} every queue in vhost '{vhost}'")
         }
     }

@@ -23,7 +23,20 @@ use super::{Api, Parts};
 
 pub(super) async fn show(State(api): State<Api>) -> Json<Health> {
     let parts = &api.parts;
-    let mut health = health(&parts.config, &*failed_leader::observed(&api).await);
+    let image = failed_leader::observed(&api).await;
+    let mut health = health(&parts.config, &image);
+    for vhost in image.vhosts.values() {
+        if vhost.mandates.is_empty() {
+            continue;
+        }
+        for queue in vhost.queues.values() {
+            if vhost.mandates.contains_key(&queue.id)
+                && parts.metadata.feed_denial(queue).await.is_some()
+            {
+                health.queues_not_fed.add(|| name_of(queue));
+            }
+        }
+    }
     for broker in parts.queues.full_disks(parts.metadata.this_broker()) {
         health.disks_full.add(|| broker.0);
     }
@@ -67,10 +80,7 @@ fn health(config: &Config, image: &Image) -> Health {
         .values()
         .flat_map(|vhost| vhost.queues.values())
     {
-        let name = || QueueName {
-            vhost: queue.vhost.to_string(),
-            name: queue.name.to_string(),
-        };
+        let name = || name_of(queue);
         if feed::lacks_declarer(image, queue) {
             health.queues_without_declarer.add(name);
         }
@@ -81,6 +91,13 @@ fn health(config: &Config, image: &Image) -> Health {
         }
     }
     health
+}
+
+fn name_of(queue: &Queue) -> QueueName {
+    QueueName {
+        vhost: queue.vhost.to_string(),
+        name: queue.name.to_string(),
+    }
 }
 
 /// How many of the brokers that keep a queue are up, and how many there are. A draining broker still serves queues.

@@ -80,6 +80,7 @@ impl Access {
         self.needs.borrow_mut().push(Need::EveryQueue {
             action: Action::Write,
             vhost: vhost.to_owned(),
+            next_queue_id: self.image.next_queue_id,
         });
         let mut names = found.queues.keys();
         names.all(|name| self.may(Operation::Write, Object::queue(vhost, name)))

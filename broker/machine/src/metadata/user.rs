@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use super::command::{Refusal, Reply};
 use super::feature::Level;
 use super::image::{Image, Vhost};
+use super::topology::feed;
 use crate::policy::Source;
 
 pub type Users = OrdMap<Arc<str>, Arc<User>>;
@@ -136,7 +137,7 @@ const CREATIONS_LEVEL: Level = Level(10);
 /// Sets a user, or takes the place of the one with its name.
 pub(super) fn put(image: &mut Image, user: User) -> Reply {
     if user.is_deleted() {
-        image.security.forget_user(&user.name);
+        forget(image, &user.name);
     } else if image
         .users
         .get(&user.name)
@@ -165,9 +166,15 @@ pub(super) fn delete(image: &mut Image, name: &str) -> Result<Reply, Refusal> {
     if image.users.remove(name).is_none() {
         return Err(Refusal::NotFound(name.into()));
     }
-    image.security.forget_user(name);
+    forget(image, name);
     revoke_permissions(image, name);
     Ok(Reply::Done)
+}
+
+/// Ends what a later user of the same name must not inherit.
+pub(super) fn forget(image: &mut Image, name: &str) {
+    image.security.forget_user(name);
+    feed::forget_author(image, name);
 }
 
 pub(super) fn revoke_permissions(image: &mut Image, name: &str) {

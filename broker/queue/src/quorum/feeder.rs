@@ -252,7 +252,7 @@ impl Feeder {
             return Ok(None);
         };
         // A broker that is cut off would miss a revocation.
-        if mandate.author.checks_acls && !self.links.await_freshness().await {
+        if metadata.needs_lease(&mandate) && !self.links.await_freshness().await {
             return Err(Changed);
         }
         Ok(guard.check(metadata, &mandate).await.err())

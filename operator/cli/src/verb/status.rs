@@ -124,6 +124,7 @@ fn health(health: &Health) -> Table<3> {
     for (what, named) in [
         ("unavailable queues", &health.queues_unavailable),
         ("degraded queues", &health.queues_degraded),
+        ("queues not fed", &health.queues_not_fed),
     ] {
         table.row([what.to_owned(), named.count.to_string(), named.to_string()]);
     }

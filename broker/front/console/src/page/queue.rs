@@ -5,6 +5,7 @@ pub(super) mod edit;
 use api::admin::{HistoryOf, QueueFigures};
 use machine::access::acl::Operation;
 use machine::metadata::image::{Queue, QueueKind, Vhost};
+use machine::metadata::topology::feed;
 use machine::policy::Matcher;
 use serde_json::Value;
 
@@ -78,6 +79,7 @@ pub(super) fn show(visit: &Visit) -> Result<Page> {
         if is_stream { &[][..] } else { &DEFAULTS },
     );
     let page = Page::of(object)
+        .notices(paused_feed(visit, object, queue))
         .notices(missing_dead_letter_exchange(
             vhost,
             &policies.queue_arguments(queue),
@@ -141,6 +143,18 @@ pub(super) fn ready(visit: &Visit, object: Object<'_>) -> Option<u64> {
         ),
         _ => Some(visit.queue_figures(object)?.ready),
     }
+}
+
+fn paused_feed(visit: &Visit, object: Object<'_>, queue: &Queue) -> Option<Notice> {
+    feed::mandate(&visit.image, queue)?;
+    let shown: api::admin::Queue = visit.get_soon(&object.admin_path()).ok()?;
+    let cause = shown.feed_denial?;
+    Some(Notice::new(
+        Tone::Bad,
+        format!(
+            "The queue is not fed, because {cause}. Give the right back, or declare the queue again as another user."
+        ),
+    ))
 }
 
 fn unknown_arguments(queue: &Queue) -> impl Iterator<Item = Notice> {

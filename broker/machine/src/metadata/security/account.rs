@@ -145,7 +145,7 @@ pub(super) fn delete(image: &mut Image, name: &str) -> Result<(), Refusal> {
         .account(name)
         .ok_or_else(|| Refusal::NotFound(name.into()))?;
     image.users.remove(name);
-    image.security.forget_user(name);
+    user::forget(image, name);
     revoke_grants(image, name);
     Ok(())
 }

@@ -38,6 +38,15 @@ pub struct Mandate {
     pub author: Author,
     /// Where the request came from. ACLs can name hosts.
     pub address: IpAddr,
+    /// The request's listener, whose present settings say whether ACLs decide. `None` for a client inside the broker.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub listener: Option<Arc<str>>,
+    /// An authorizer did not check the request. It counts on a broker that lacks the listener.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_exempt: bool,
+    /// Set in the mandate of a fed queue. `author` alone cannot tell a later user of its name after a restore.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_author_deleted: bool,
     /// The groups of the author's token, as principals. They outlast the token, and so do its tags and scopes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub groups: Vec<String>,
@@ -71,6 +80,8 @@ pub enum Need {
     EveryQueue {
         action: Action,
         vhost: String,
+        /// Queues with this id or a higher one were declared after the request, and do not count.
+        next_queue_id: u64,
     },
 }
 
@@ -91,10 +102,17 @@ impl Mandate {
         Self {
             author: Author::broker(name),
             address: Ipv4Addr::UNSPECIFIED.into(),
+            listener: None,
+            is_exempt: true,
+            is_author_deleted: false,
             groups: Vec::new(),
             tags: Vec::new(),
             scopes: Vec::new(),
             needs: Vec::new(),
         }
+    }
+
+    pub fn is_of_broker(&self) -> bool {
+        self.author.account == AuthorAccount::Broker
     }
 }

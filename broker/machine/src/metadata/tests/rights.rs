@@ -4,7 +4,7 @@ use super::super::command::StreamTopic;
 use super::super::feature::Level;
 use super::super::image::Queue;
 use super::super::owner::{Kind, Owned, Owner};
-use super::super::security::{Mandate, Request};
+use super::super::security::{AuthorAccount, Mandate, Request};
 use super::super::topology::{SOURCE_TOPIC, feed};
 use super::super::user::{TopicPermission, User};
 use super::*;
@@ -123,6 +123,36 @@ fn a_fed_queue_keeps_its_declarer_until_another_takes_over() {
         name: "q".to_owned(),
     });
     assert!(cluster.image.vhosts["/"].mandates.is_empty());
+}
+
+#[test]
+fn each_deletion_of_a_user_ends_its_mandates_for_good() {
+    let of_account =
+        |name: &str, is_in_file| Command::Security(Request::user_deletion(name, is_in_file));
+    let of_user = Command::DeleteUser {
+        name: "ann".to_owned(),
+    };
+    for (account, deletion, is_ended) in [
+        (AuthorAccount::UsersFile, of_account("ann", true), true),
+        (AuthorAccount::UsersFile, of_account("ann", false), true),
+        (AuthorAccount::Stored { created_at: None }, of_user, true),
+        (AuthorAccount::UsersFile, of_account("bob", true), false),
+        (AuthorAccount::Broker, of_account("ann", false), false),
+    ] {
+        let (mut cluster, shown) = (cluster(feed::LEVEL), format!("{account:?}, {deletion:?}"));
+        let mut declare = fed_for(&cluster, "ann", false);
+        if let Command::DeclareFedQueue { mandate, .. } = &mut declare {
+            Arc::make_mut(mandate).author.account = account;
+        }
+        let create = || Command::PutUser(User::named("ann"));
+        for command in [declare, create(), deletion, create()] {
+            cluster.apply(command);
+        }
+        let image =
+            super::super::restore::transplant(&cluster.image, &cluster.image, &[BrokerId(0)]);
+        let mandate = feed::mandate(&image, queue(&image)).unwrap();
+        assert_eq!(mandate.is_author_deleted, is_ended, "{shown}");
+    }
 }
 
 #[test]

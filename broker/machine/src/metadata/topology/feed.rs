@@ -85,6 +85,24 @@ pub(super) fn store(
     })
 }
 
+/// Ends the mandates of a deleted user for good.
+pub(in crate::metadata) fn forget_author(image: &mut Image, user: &str) {
+    for (name, vhost) in image.vhosts.clone() {
+        for (id, mandate) in &vhost.mandates {
+            if mandate.author.name == user
+                && !mandate.is_of_broker()
+                && let Some(changed) = image.vhosts.get_mut(&name)
+            {
+                let ended = Mandate {
+                    is_author_deleted: true,
+                    ..Mandate::clone(mandate)
+                };
+                Arc::make_mut(changed).mandates.insert(*id, ended.into());
+            }
+        }
+    }
+}
+
 fn stored<'a>(image: &'a Image, queue: &Queue) -> Option<&'a Arc<Mandate>> {
     image.vhosts.get(&queue.vhost)?.mandates.get(&queue.id)
 }

@@ -35,6 +35,8 @@ pub(super) fn may_dead_letter(client: &Client, queue: &Queue) -> Result<(), Deni
 
 /// For a client that declares an existing queue. It replaces a declarer that is unknown or has lost its right, if it
 /// could have made the queue itself. The declaration succeeds either way.
+///
+/// The broker replaces nobody. It imports its definitions file at each start, which would undo a revocation.
 pub(super) async fn take_over(client: &Client, queue: &Queue) {
     let metadata = &client.front.metadata;
     let Some(topic) = feed::source(&queue.arguments) else {
@@ -45,11 +47,14 @@ pub(super) async fn take_over(client: &Client, queue: &Queue) {
     if !is_current || metadata.image().level < feed::LEVEL {
         return;
     }
+    let mandate = mandate(client, topic);
+    if mandate.is_of_broker() {
+        return;
+    }
     let takes_over = metadata.feed_denial(queue).await.is_some();
     if !takes_over && !feed::lacks_declarer(&metadata.image(), queue) {
         return;
     }
-    let mandate = mandate(client, topic);
     if metadata.check_mandate(&mandate).await.is_err() || may_dead_letter(client, queue).is_err() {
         return;
     }

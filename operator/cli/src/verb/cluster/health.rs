@@ -59,6 +59,7 @@ pub(super) async fn run(admin: &Admin, format: Format, exit_zero: bool) -> Resul
         row(MISPLACED, &health.misplaced),
         row("queues unavailable", &health.queues_unavailable),
         row("queues degraded", &health.queues_degraded),
+        row("queues not fed", &health.queues_not_fed),
         row("brokers down", &brokers_down),
         row("brokers with a full disk", &health.disks_full),
     ];

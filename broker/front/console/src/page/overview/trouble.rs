@@ -112,6 +112,7 @@ fn availability(visit: &Visit) -> Vec<Notice> {
         partitions(Tone::Bad, &health.offline, "offline"),
         partitions(Tone::Bad, &health.under_min_isr, "refusing writes with acks=all"),
         queues(Tone::Bad, &health.queues_unavailable, "unavailable"),
+        queues(Tone::Bad, &health.queues_not_fed, "not fed"),
         partitions(Tone::Warning, &health.under_replicated, "under-replicated"),
         queues(Tone::Warning, &health.queues_degraded, "missing a member"),
         partitions(Tone::Info, &health.misplaced, "not spread over the zones"),
