@@ -14,15 +14,15 @@ from unittest import mock
 import pika
 from capped import MIB, peak
 from lib.cluster import Broker, Standalone
-from lib.wire import amqp091, amqp10_links, stomp
+from lib.wire import amqp091, amqp10_links, mqtt, stomp
 from lib.wire.websocket import WebSocket
 
 CONSUMERS, BODY_BYTES = 60, 15_000_000
 # A copy for each consumer of one protocol would take 858 MiB.
 GROWTH_MAX = 256 * MIB
-LISTENERS = ("AMQP", "AMQPS", "ADMIN", "PEER", "STOMP", "STOMPS", "STOMP_WS")
+LISTENERS = ("AMQP", "AMQPS", "ADMIN", "PEER", "MQTT", "STOMP", "STOMPS", "STOMP_WS")
 # The queues' budget and the allocator's threshold of a broker with 512 MiB. No consumer reads before the message is confirmed.
-SMALL = {"millrace.queue.memory.bytes": 102 * MIB, "millrace.amqp.full.stall.ms": 600_000}
+SMALL = {"millrace.queue.memory.bytes": 102 * MIB, "millrace.amqp.full.stall.ms": 600_000, "millrace.amqp.contents.stall.ms": 600_000}
 ALLOCATOR = {"MALLOC_MMAP_THRESHOLD_": str(2 * MIB)}
 BODY = random.Random(1).randbytes(BODY_BYTES)
 
@@ -78,6 +78,13 @@ class LargeBodies(unittest.TestCase):
         link.grant(1)
         return lambda: link.receive().body
 
+    def mqtt(self, broker: Broker, client_id: str, qos: int, expiry_s: int) -> Receive:
+        client = mqtt.Client(broker.ports["MQTT"])
+        self.addCleanup(client.drop)
+        self.assertEqual(client.connect(client_id, "guest", "guest", session_expiry=expiry_s), 0)
+        client.subscribe("big", qos)
+        return lambda: client.message().payload
+
     def consume(self, broker: Broker, queues: list[str]) -> list[Receive]:
         """A third of the queues gets consumers of each protocol, in each of its forms."""
         listeners, frame_sizes = ("STOMP", "STOMPS", "STOMP_WS"), (131_072, 2**32 - 1)
@@ -108,6 +115,15 @@ class LargeBodies(unittest.TestCase):
         consumers = [self.stomp(broker, "STOMP", "/topic/big") for _ in range(CONSUMERS)]
         idle = self.idle()
         self.publish(broker, is_persistent=False)
+        self.judge(consumers, idle)
+
+    def test_clean_and_persistent_mqtt_sessions(self) -> None:
+        (broker,) = self.start(1)
+        # The fan-out, an exclusive queue each, and a quorum queue each.
+        kinds = [(0, 0), (1, 0), (1, 300)] * CONSUMERS
+        consumers = [self.mqtt(broker, f"c{at}", qos, expiry_s) for at, (qos, expiry_s) in enumerate(kinds)]
+        idle = self.idle()
+        self.publish(broker)
         self.judge(consumers, idle)
 
     def test_consumers_of_each_protocol_on_classic_queues(self) -> None:

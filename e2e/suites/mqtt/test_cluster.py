@@ -3,6 +3,7 @@
 import pytest
 from lib.wait import START_DEADLINE_S, eventually
 from lib.wire import packets
+from lib.wire.mqtt import NO_RETAINED
 from lib.wire.packets import PUBCOMP, PUBLISH, PUBREC, PUBREL, Will
 
 pytestmark = pytest.mark.only("millrace")
@@ -155,3 +156,19 @@ def test_shared_and_retained_exchanges_outlive_the_broker_of_their_session(conne
         eventually(lambda: target.api("GET", path, broker=1).get("messages") == 0, START_DEADLINE_S)
         rival.publish(topic, b"end", 2)
         assert rival.until(b"end") == []
+
+
+@pytest.mark.slow
+def test_the_retained_messages_of_many_subscriptions_outlive_the_broker_of_their_session(connect, resume, target, topic):
+    publisher, topics = connect(broker=1), [f"{topic}/{n}" for n in range(60)]
+    for one in topics:
+        publisher.publish(one, retain=True)
+    hub = resume(receive_maximum=2)
+    hub.try_subscribe([(one, 1) for one in topics[:30]])
+    hub.subscribe(topics[30], 1, NO_RETAINED)
+    hub.try_subscribe([(one, 1) for one in topics[31:]])
+    hub.unsubscribe(topics[20])
+    with target.killed(0):
+        hub = patiently(lambda: resume(broker=2))
+        hub.publish(topics[0], b"end")
+        assert sorted(message.topic for message in hub.until(b"end")) == sorted(set(topics) - {topics[20], topics[30]})

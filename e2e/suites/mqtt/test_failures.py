@@ -122,6 +122,50 @@ class TestWithoutACoordinator:
         assert secured.connect(cluster, node, fresh("c")).subscribe(topic).message().payload == b"online"
 
 
+class TestGroupsWithoutACoordinator:
+    """A connection gives up on the coordinator after 10 seconds."""
+
+    @pytest.fixture(scope="class")
+    @classmethod
+    def cluster(cls):
+        with started(ONE_COORDINATOR | {"millrace.mqtt.state.topic.replication.factor": 1, "millrace.amqp.operation.timeout.ms": 10_000}) as cluster:
+            yield cluster
+
+    def await_queue(self, cluster, queue, **figures):
+        path = f"queues/%2F/{urllib.parse.quote(queue, safe='')}"
+        eventually(lambda: figures.items() <= secured.api(cluster, "GET", path).items(), START_DEADLINE_S)
+
+    def test_a_returned_message_holds_back_no_other(self, cluster, topic, name):
+        victim, filter = secured.leader(cluster, SESSIONS), f"$share/{name}/{topic}"
+        lost, heir, publisher = (secured.connect(cluster, other_than(victim), fresh("c")) for _ in range(3))
+        lost.subscribe(filter, 2)
+        publisher.publish(topic, b"returned", 2)
+        lost.expect(PUBLISH)
+        heir.subscribe(filter, 2)
+        with cluster.killed(victim):
+            lost.drop()
+            self.await_queue(cluster, f"mqtt-share-{name}/{topic}", consumers=1)
+            publisher.publish(topic, b"later", 2)
+            assert heir.payloads(1) == [b"later"]
+        assert heir.payloads(1) == [b"returned"]
+
+    def test_a_message_that_is_saved_only_with_the_disconnect_reaches_no_other_member(self, cluster, topic, name):
+        victim, filter, queue = secured.leader(cluster, SESSIONS), f"$share/{name}/{topic}", f"mqtt-share-{name}/{topic}"
+        node = other_than(victim)
+        first, publisher = secured.resume(cluster, node, name).subscribe(filter, 2), secured.connect(cluster, node, fresh("c"))
+        with cluster.killed(victim):
+            publisher.publish(topic, b"once", 2)
+            first.ending()
+            assert first.unread == []
+            self.await_queue(cluster, queue, messages_unacknowledged=1)
+        rival = secured.connect(cluster, node, fresh("c")).subscribe(filter, 2)
+        self.await_queue(cluster, queue, messages=0)
+        second = secured.resume(cluster, node, name)
+        assert second.payloads(1) == [b"once"]
+        rival.ping()
+        assert rival.unread == []
+
+
 class Device:
     """Sends numbers to its own lasting session with QoS 2, and follows the standard over lost connections."""
 

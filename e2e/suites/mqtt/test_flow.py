@@ -3,8 +3,10 @@
 import time
 
 import pytest
+from lib import targets
+from lib.wait import START_DEADLINE_S
 from lib.wire import packets
-from lib.wire.packets import PUBACK, PUBLISH
+from lib.wire.packets import PUBACK, PUBLISH, Will
 
 PROPERTIES = {
     "payload_format": 1,
@@ -167,3 +169,42 @@ def test_a_slow_subscriber_with_qos_0_loses_its_oldest_messages(connect, topic):
         witness.message()
     numbers = [int(message.payload[:4]) for message in slow.until(b"end")]
     assert numbers == sorted(set(numbers)) and numbers[-1] == 511 and len(numbers) < 512
+
+
+@pytest.mark.slow
+@pytest.mark.only("millrace")
+class TestWithLittleMemory:
+    """The queues' memory of a broker with 512 MiB. Large messages with QoS 0 may take 25.5 MiB of it."""
+
+    @pytest.fixture(scope="class")
+    @classmethod
+    def target(cls, tmp_path_factory):
+        config = {"millrace.queue.memory.bytes": 102 << 20, "millrace.amqp.contents.stall.ms": 600_000}
+        with targets.millrace(tmp_path_factory.mktemp("little"), 1, config) as target:
+            yield target
+
+    def assert_a_reader_gets_everything(self, connect, publisher, topic):
+        reader = connect().subscribe(topic, 0)
+        reader.socket.settimeout(START_DEADLINE_S)
+        for size in (100_000, 15_000_000, 2, 15_000_000, 100_000):
+            publisher.publish(topic, bytes(size))
+            received = len(reader.message().payload)
+            assert received == size
+            reader.ping()
+
+    def test_a_stalled_subscriber_costs_a_reader_no_large_message(self, connect, topic):
+        stalled, publisher = connect().subscribe(f"{topic}/stalled", 0), connect()
+        for size in (13_000_000, 15_000_000):
+            publisher.publish(f"{topic}/stalled", bytes(size))
+        self.assert_a_reader_gets_everything(connect, publisher, topic)
+        publisher.publish(f"{topic}/stalled", b"end")
+        sizes = [len(message.payload) for message in stalled.until(b"end")]
+        assert sizes == [13_000_000]
+
+    def test_stalled_subscribers_that_hold_all_memory_are_closed(self, connect, topic):
+        watcher, publisher = connect().subscribe(f"{topic}/will"), connect()
+        for n in range(2):
+            connect(will=Will(f"{topic}/will")).subscribe(f"{topic}/{n}", 0)
+            publisher.publish(f"{topic}/{n}", bytes(15_000_000))
+        self.assert_a_reader_gets_everything(connect, publisher, topic)
+        assert watcher.payloads(1) == [b"gone"]

@@ -43,6 +43,7 @@ use self::end::End;
 use self::output::Output;
 use self::publishing::Deferred;
 use self::queues::QueueSession;
+use self::resending::Returned;
 use crate::Mqtt;
 use crate::fanout::{Inbox, Member, Reader};
 use crate::inbound::Inbound;
@@ -53,9 +54,6 @@ use crate::subscriptions::{Subscription, Subscriptions};
 
 /// How long a connection keeps what it needs only to publish.
 const REST_AFTER: Duration = Duration::from_secs(5);
-
-/// The replays that a save of a connected session stores. Its end stores all.
-const SAVED_REPLAYS_MAX: usize = 16;
 
 struct Connection {
     mqtt: Arc<Mqtt>,
@@ -118,6 +116,7 @@ enum Woken {
     Readable(io::Result<()>),
     Writable(io::Result<()>),
     Queues(Vec<Event>),
+    Returned(Vec<Returned>),
     Control(Control),
     Access,
     Deadline,
@@ -185,6 +184,10 @@ impl Connection {
         let is_cut = self.deliver().await?;
         self.commit().await?;
         self.write()?;
+        // In each turn, because a client that reads or pings a little puts its deadline off.
+        if let Some(error) = self.output.stalled(&self.mqtt) {
+            return Err(error.into());
+        }
         if let Some(member) = &self.member {
             member.inbox.set_reader(self.reader());
         }
@@ -265,7 +268,11 @@ impl Connection {
         match packet {
             Packet::Subscribe(subscribe) => {
                 timeout(limit, Box::pin(self.subscribe(&subscribe))).await??;
-                self.deliver().await.map(drop)
+                self.deliver().await?;
+                if !self.replays.is_empty() && self.keeps_deliveries() {
+                    self.outbound.mark_as_changed();
+                }
+                Ok(())
             }
             Packet::Unsubscribe(unsubscribe) => {
                 timeout(limit, Box::pin(self.unsubscribe(&unsubscribe))).await?
@@ -322,7 +329,7 @@ impl Connection {
     }
 
     async fn save_in_flight(&mut self) -> Result<(), End> {
-        self.save(None, Some(self.in_flight(SAVED_REPLAYS_MAX)))
+        self.save(None, Some(self.in_flight(&self.subscriptions.all)))
             .await?;
         self.settle_received().await?;
         self.inbound.mark_as_saved();
@@ -330,16 +337,14 @@ impl Connection {
         Ok(())
     }
 
-    fn in_flight(&self, replays_max: usize) -> InFlight {
-        let replays = self
-            .replays
-            .iter()
-            .take(replays_max)
-            .filter(|_| self.keeps_deliveries());
+    /// `subscriptions` are those that the coordinator has once it has this.
+    fn in_flight(&self, subscriptions: &[Subscription]) -> InFlight {
+        let (replays, later_replays) = self.saved_replays(subscriptions);
         InFlight {
             received: self.inbound.received(),
             sent: self.outbound.saved(),
-            replays: replays.map(|replay| replay.search.clone()).collect(),
+            replays,
+            later_replays,
         }
     }
 
@@ -353,6 +358,7 @@ impl Connection {
             connection: self.number,
             subscriptions,
             in_flight,
+            user: self.recorded_user(),
         };
         match self.mqtt.sessions.ask(&self.key, command).await {
             Reply::Done => Ok(()),
@@ -376,11 +382,14 @@ impl Connection {
         .into_iter()
         .flatten()
         .min();
-        let (session, events) = self
-            .queues
-            .as_mut()
-            .map(|queues| (&queues.session, &mut queues.events))
-            .unzip();
+        let (session, events, inquiries) = match self.queues.as_deref_mut() {
+            Some(queues) => (
+                Some(&queues.session),
+                Some(&mut queues.events),
+                queues.inquiries.as_mut(),
+            ),
+            None => (None, None, None),
+        };
         let inbox = self
             .member
             .as_ref()
@@ -394,6 +403,7 @@ impl Connection {
             ready = self.socket.readable(), if listens => Woken::Readable(ready),
             ready = or_never(has_output.then(|| self.socket.writable().boxed())) => Woken::Writable(ready),
             happened = or_never(events.map(|events| events.recv().boxed())) => Woken::Queues(happened),
+            Some(answered) = or_never(inquiries.map(|all| all.join_next().boxed())) => Woken::Returned(answered.unwrap_or_default()),
             () = or_never(inbox.map(|member| member.inbox.filled())) => Woken::Work,
             () = or_never(capacity) => Woken::Work,
             () = or_never(room) => Woken::Work,
@@ -415,6 +425,10 @@ impl Connection {
             }
             Woken::Writable(ready) => Ok(ready?),
             Woken::Queues(happened) => self.take_events(happened),
+            Woken::Returned(answered) => {
+                self.take_returned(answered);
+                Ok(())
+            }
             Woken::Control(control) => self.control(control),
             Woken::Access => self.review_access().await,
             Woken::Deadline => self.check_deadlines(),
@@ -437,10 +451,7 @@ impl Connection {
 
     fn check_deadlines(&mut self) -> Result<(), End> {
         let (now, front) = (Instant::now(), &self.client.front);
-        if let Some(error) = self.pace.too_slow(front).or_else(|| {
-            self.output
-                .stalled(&front.config, self.mqtt.retained.is_short_of_memory())
-        }) {
+        if let Some(error) = self.pace.too_slow(front) {
             return Err(error.into());
         }
         if let Some(member) = &self.member {

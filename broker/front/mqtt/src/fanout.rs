@@ -7,28 +7,30 @@ mod bindings;
 mod inbox;
 
 use std::collections::HashMap;
-use std::sync::atomic::AtomicUsize;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use broker_queue::{ConsumeRequest, Delivery, Event};
+use broker_queue::{ConsumeRequest, Event};
 
 use broker_vhost::Front;
+use broker_vhost::memory_charge::MemoryCharge;
 use machine::metadata::command::{Command, Reply};
 use machine::metadata::image::Queue;
 use mqtt_wire::topic::FilterTree;
 use parking_lot::Mutex;
 use prometheus_client::metrics::counter::Counter;
 use tokio::sync::OnceCell;
-use tokio::time::{Instant, timeout_at};
+use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 use self::bindings::Bindings;
+use self::inbox::Held;
 pub(crate) use self::inbox::{Fanned, Inbox, Reader};
 use crate::message::Arrived;
 use crate::{Mqtt, names};
 
-/// Messages that wait in the inboxes of a broker may take the memory of its queues divided by this.
+/// Large messages that wait for the subscribers of a broker may take the memory of its queues divided by this. So may small ones.
 const MEMORY_DIVISOR: usize = 4;
 
 /// The task yields after it has filled so many inboxes, so that their connections run.
@@ -37,11 +39,16 @@ const PUTS_BEFORE_YIELD: usize = 4_096;
 /// How long the task waits for connections that only need their turn. They then count as busy.
 const TURN_TIMEOUT: Duration = Duration::from_secs(1);
 
+/// How often a task that waits for memory looks at it.
+const MEMORY_POLL_INTERVAL: Duration = Duration::from_millis(5);
+
 /// The fan-outs of this broker, by virtual host.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Fanouts {
-    by_vhost: Mutex<HashMap<Arc<str>, Weak<Fanout>>>,
-    waiting_bytes: Arc<AtomicUsize>,
+    by_vhost: Arc<Mutex<HashMap<Arc<str>, Weak<Fanout>>>>,
+    held: Held,
+    /// The number of tasks that wait for the memory of large messages.
+    starved: Arc<AtomicUsize>,
 }
 
 /// Lives as long as it has a member.
@@ -107,6 +114,30 @@ impl Fanouts {
         }
         Ok(member)
     }
+
+    /// Whether other subscribers wait for the memory of large messages.
+    pub(crate) fn is_short_of_memory(&self) -> bool {
+        self.starved.load(Ordering::Relaxed) > 0
+    }
+
+    /// Returns the number of messages that these readers have lost.
+    fn drop_large(&self, reader: Reader) -> u64 {
+        let all: Vec<_> = self
+            .by_vhost
+            .lock()
+            .values()
+            .filter_map(Weak::upgrade)
+            .collect();
+        let mut dropped = 0;
+        for fanout in all {
+            let members = fanout.shared.members.lock();
+            dropped += members
+                .values()
+                .map(|inbox| inbox.drop_large(reader))
+                .sum::<u64>();
+        }
+        dropped
+    }
 }
 
 impl Fanout {
@@ -135,7 +166,7 @@ impl Fanout {
             front,
             shared: self.shared.clone(),
             exchange: mqtt.config.exchange.clone(),
-            waiting_bytes: mqtt.fanouts.waiting_bytes.clone(),
+            fanouts: mqtt.fanouts.clone(),
             subscriber_bytes_max: mqtt.config.subscriber_bytes_max,
             dropped: mqtt.metrics.messages_dropped.clone(),
         };
@@ -191,7 +222,7 @@ struct Task {
     front: Arc<Front>,
     shared: Arc<Shared>,
     exchange: Arc<str>,
-    waiting_bytes: Arc<AtomicUsize>,
+    fanouts: Fanouts,
     subscriber_bytes_max: usize,
     dropped: Counter,
 }
@@ -222,7 +253,11 @@ impl Task {
                 };
 
                 for delivery in &deliveries {
-                    puts += self.spread(delivery, &mut crowded);
+                    let arrived = Arrived::of(delivery, &self.exchange);
+                    if Fanned::is_large(&arrived) && !self.has_room() {
+                        self.make_room().await;
+                    }
+                    puts += self.spread(arrived, delivery.receipt.position, &mut crowded);
                     if !crowded.is_empty() {
                         await_turns(std::mem::take(&mut crowded)).await;
                     }
@@ -235,18 +270,53 @@ impl Task {
         }
     }
 
+    fn total_max(&self) -> usize {
+        self.front.queues.memory_bytes_max() / MEMORY_DIVISOR
+    }
+
+    /// For a large message.
+    fn has_room(&self) -> bool {
+        self.fanouts.held.large_bytes() <= self.total_max()
+    }
+
+    async fn gets_room(&self, limit: Duration) -> bool {
+        let freed = async {
+            while !self.has_room() {
+                sleep(MEMORY_POLL_INTERVAL).await;
+            }
+        };
+        timeout(limit, freed).await.is_ok()
+    }
+
+    /// Takes large messages back from their holders, the stalled ones first. Later messages stay in the queue meanwhile.
+    async fn make_room(&self) {
+        if self.gets_room(TURN_TIMEOUT).await {
+            return;
+        }
+        self.dropped
+            .inc_by(self.fanouts.drop_large(Reader::Stalled));
+        if self.has_room() {
+            return;
+        }
+        let mut starved = MemoryCharge::of(&self.fanouts.starved);
+        starved.add(1);
+        // A connection that is stalled in the middle of a large message sees that within this time, and closes.
+        if !self.gets_room(2 * self.front.config.full_stall).await {
+            self.dropped.inc_by(self.fanouts.drop_large(Reader::Busy));
+        }
+    }
+
     /// Returns the number of inboxes that it has filled.
-    fn spread(&self, delivery: &Delivery, crowded: &mut Vec<Arc<Inbox>>) -> usize {
-        let fanned = Fanned::new(Arrived::of(delivery, &self.exchange), &self.waiting_bytes);
-        let total_max = self.front.queues.memory_bytes_max() / MEMORY_DIVISOR;
-        let room = fanned.room(self.subscriber_bytes_max, total_max);
+    fn spread(&self, arrived: Arrived, position: u64, crowded: &mut Vec<Arc<Inbox>>) -> usize {
+        let fanned = Fanned::new(arrived, &self.fanouts.held);
+        let room = fanned.room(self.subscriber_bytes_max, self.total_max());
         let (mut puts, mut dropped) = (0, 0);
         let subscribers = self.shared.subscribers.lock();
         for topic in fanned.arrived.topics() {
             subscribers.for_each_match(topic, |inboxes| {
                 puts += inboxes.len();
                 for inbox in inboxes.values() {
-                    let put = inbox.put(&fanned, delivery.receipt.position, room);
+                    let put = inbox.put(&fanned, position, room);
                     dropped += put.dropped;
                     if put.is_crowded {
                         crowded.push(inbox.clone());

@@ -227,6 +227,11 @@ impl<R> Outbound<R> {
         }
     }
 
+    /// Whether this connection has taken a message from a group, and has not finished its exchange.
+    pub(crate) fn has_taken_shared(&self) -> bool {
+        self.in_flight.iter().any(|of| of.shared_mark.is_some())
+    }
+
     pub(crate) fn has_room_for_copy(&self) -> bool {
         let copies = self.resends().filter_map(|resend| resend.copy.as_ref());
         copies.map(Copied::bytes).sum::<usize>() < COPIED_BYTES_MAX
@@ -305,6 +310,10 @@ impl<R> Outbound<R> {
     /// Whether a lasting session must be saved before the client gets more output.
     pub(crate) fn is_changed(&self) -> bool {
         self.is_changed
+    }
+
+    pub(crate) fn mark_as_changed(&mut self) {
+        self.is_changed = true;
     }
 
     pub(crate) fn mark_as_saved(&mut self) {

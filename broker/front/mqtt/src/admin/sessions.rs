@@ -76,6 +76,7 @@ pub(super) async fn delete(mqtt: Arc<Mqtt>, vhost: &str, client_id: &str) -> Res
             expiry_s: 0,
             sends_will: false,
             in_flight: None,
+            user: None,
         };
         Box::pin(mqtt.sessions.ask(&key, disconnect)).await;
         drop(local_owner);
@@ -118,6 +119,7 @@ async fn start_clean(
         connection: owner.connection,
         subscriptions: None,
         in_flight: None,
+        user: None,
     };
     // A client that has taken the session since then deletes the old queue itself, and may have a new one.
     if mqtt.sessions.ask(key, check_owner).await != Reply::Done {

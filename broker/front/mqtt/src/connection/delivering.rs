@@ -137,14 +137,7 @@ impl Connection {
             self.report_figures(&mut sent);
         }
         let limit = self.client.front.config.operation_timeout;
-        if self
-            .queues
-            .as_ref()
-            .is_some_and(|queues| queues.has_returns)
-        {
-            timeout(limit, Box::pin(self.skip_taken())).await?;
-            self.confirm_access().await?;
-        }
+        self.ask_about_returned();
         if self.outbound.next_due().is_some() {
             timeout(limit, Box::pin(self.resend(&mut sent))).await??;
         }

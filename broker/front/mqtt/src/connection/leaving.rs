@@ -5,6 +5,7 @@
 
 use std::time::Duration;
 
+use broker_queue::Outcome;
 use broker_vhost::access::Resource;
 use broker_vhost::leaving::{GIVE_UP_TIMEOUT, give_up_queues};
 use broker_vhost::topology;
@@ -99,6 +100,7 @@ impl Connection {
         let mut output = self.output.take_last();
         if !is_saved {
             output.clear();
+            self.hold_shared();
         }
         let (sends_will, expiry_s) = match end {
             End::Left {
@@ -116,12 +118,13 @@ impl Connection {
         let in_flight = self
             .subscriptions
             .is_stored
-            .then(|| self.in_flight(usize::MAX));
+            .then(|| self.in_flight(&self.subscriptions.all));
         let command = Command::Disconnect {
             connection: self.number,
             expiry_s,
             sends_will: sends_will && !self.has_lost_will,
             in_flight,
+            user: self.recorded_user(),
         };
         self.close(output, Some(command), stop).await;
     }
@@ -188,6 +191,26 @@ impl Connection {
         }
     }
 
+    /// The session may first learn with the Disconnect that it has taken a message of a group. Another member would
+    /// deliver that message too, if its queue had it back before.
+    fn hold_shared(&mut self) {
+        let Some(queues) = self
+            .queues
+            .as_mut()
+            .filter(|_| self.outbound.has_taken_shared())
+        else {
+            return;
+        };
+        queues.outlasts_disconnect = true;
+        for group in queues.consumers.iter().filter(|of| of.shared.is_some()) {
+            queues.session.cancel(group.consumer);
+            let receipts = queues.pending.iter().map(|delivery| delivery.receipt);
+            let unsent = receipts.filter(|receipt| receipt.consumer == group.consumer);
+            queues.session.settle(unsent, Outcome::Requeue);
+        }
+        queues.session.flush();
+    }
+
     /// Gives the unacknowledged messages back to a lasting session's queue, and gives that queue the session's last expiry.
     async fn release_queue(&mut self, expiry_s: u32) -> Result<(), End> {
         let Some(queues) = self
@@ -203,9 +226,11 @@ impl Connection {
         else {
             return Ok(());
         };
-        queues.session.close_channel(queues.channel);
-        // The queue answers this after it has removed the consumer.
-        let _has_left = queues.session.stats(&consumed).await.is_ok();
+        if !queues.outlasts_disconnect {
+            queues.session.close_channel(queues.channel);
+            // The queue answers this after it has removed the consumer.
+            let _has_left = queues.session.stats(&consumed).await.is_ok();
+        }
         let Some(queue) = self.session_queue().filter(|queue| queue.id == consumed.id) else {
             return Ok(());
         };
@@ -250,7 +275,8 @@ impl Connection {
             .metrics
             .consumers
             .dec_by(i64::try_from(consumers).unwrap_or_default());
-        drop((queues, member, tracked));
+        let _held = queues.filter(|queues| queues.outlasts_disconnect);
+        drop((member, tracked));
         // The client's next connection must not wait until this socket is drained.
         tokio::spawn(socket.finish(output));
         if timeout(

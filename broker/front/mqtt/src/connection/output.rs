@@ -10,6 +10,7 @@ use broker_queue::Delivery;
 use bytes::{Bytes, BytesMut};
 use tokio::time::Instant;
 
+use crate::Mqtt;
 use crate::fanout::Fanned;
 
 /// No message is added beyond this, and a longer payload is a large one.
@@ -34,8 +35,8 @@ struct Large {
     fanned: Option<Arc<Fanned>>,
     after: BytesMut,
     moved_at: Instant,
-    /// Set for a retained message.
-    loaded_at: Option<Instant>,
+    began_at: Instant,
+    is_retained: bool,
 }
 
 impl Output {
@@ -71,7 +72,8 @@ impl Output {
             fanned: None,
             after: BytesMut::new(),
             moved_at: Instant::now(),
-            loaded_at: is_retained.then(Instant::now),
+            began_at: Instant::now(),
+            is_retained,
         };
         self.large = Some(Box::new(large));
     }
@@ -124,17 +126,14 @@ impl Output {
         }
     }
 
-    /// A large payload holds memory. `is_wanted` is whether other subscribers wait for the memory of retained messages.
-    pub(super) fn stalled(
-        &self,
-        config: &broker_vhost::Config,
-        is_wanted: bool,
-    ) -> Option<io::Error> {
-        let large = self.large.as_ref()?;
-        let delays_others = is_wanted
-            && large
-                .loaded_at
-                .is_some_and(|at| at.elapsed() > config.full_stall);
+    /// A large payload holds memory, for which other subscribers may wait.
+    pub(super) fn stalled(&self, mqtt: &Mqtt) -> Option<io::Error> {
+        let (large, config) = (self.large.as_ref()?, &mqtt.front.config);
+        let is_wanted = match large.fanned {
+            Some(_) => mqtt.fanouts.is_short_of_memory(),
+            None => large.is_retained && mqtt.retained.is_short_of_memory(),
+        };
+        let delays_others = is_wanted && large.began_at.elapsed() > config.full_stall;
         let is_late = delays_others || large.moved_at.elapsed() > config.contents_stall;
         is_late.then(|| {
             io::Error::new(

@@ -14,9 +14,11 @@ use futures::future::try_join_all;
 use machine::metadata::command::Command;
 use machine::metadata::image::{Binding, Destination, Queue};
 use mqtt_wire::{Reason, Violation};
+use tokio::task::JoinSet;
 use tokio::time::Instant;
 
 use super::end::violation;
+use super::resending::Returned;
 use super::{Connection, REST_AFTER};
 use crate::subscriptions::{Source, Subscription};
 use crate::{names, statistics};
@@ -43,6 +45,10 @@ pub(super) struct QueueSession {
     pub(super) received: Vec<Receipt>,
     /// `pending` has redelivered messages, which another session may have taken.
     pub(super) has_returns: bool,
+    /// The questions about such messages that the coordinators have not answered yet. Never an empty set.
+    pub(super) inquiries: Option<JoinSet<Vec<Returned>>>,
+    /// The deliveries go back to their queues only when the coordinator has the end of the connection.
+    pub(super) outlasts_disconnect: bool,
     has_consumed: bool,
 }
 
@@ -92,6 +98,8 @@ impl Connection {
                 acknowledged: Vec::new(),
                 received: Vec::new(),
                 has_returns: false,
+                inquiries: None,
+                outlasts_disconnect: false,
                 has_consumed: false,
             })
         })

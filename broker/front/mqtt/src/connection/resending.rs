@@ -3,24 +3,39 @@
 //! A lasting session stores such a delivery before its PUBLISH. The queue of a group takes its message back all the same.
 //! The member that gets it next finds that a session has taken it, and only acknowledges it.
 
+use std::collections::HashSet;
 use std::hash::Hasher as _;
+use std::ops::Range;
+use std::sync::Arc;
 
+use broker_queue::Delivery;
 use broker_runtime::clock::wall_ms;
 use broker_vhost::checks;
 use broker_vhost::metrics::Sent;
 use machine::metadata::image::Queue;
 use mqtt_wire::{AckKind, Qos, Reason};
 use siphasher::sip::SipHasher13;
+use tokio::time::timeout;
 
 use super::delivering::{Fate, Outgoing, mark};
 use super::{Connection, End, Replay};
 use crate::message::{Arrived, Message};
 use crate::outbound::Resend;
 use crate::retained::Search;
-use crate::sessions;
+use crate::subscriptions::Subscription;
+use crate::{Mqtt, sessions};
 
 /// A longer message of a group is not copied into a session.
 const COPY_BYTES_MAX: usize = 1 << 20;
+
+/// A save stores so many replays with their filters. Each save writes them all.
+const SAVED_FILTERS_MAX: usize = 16;
+
+/// A message that the queue of a group has delivered again.
+pub(super) struct Returned {
+    delivery: Delivery,
+    is_taken: bool,
+}
 
 impl Connection {
     pub(super) fn keeps_deliveries(&self) -> bool {
@@ -35,8 +50,33 @@ impl Connection {
             && checks::check_acknowledges(&self.client.front, queue, true).is_ok()
     }
 
+    /// The first replays, and the positions of the others among `subscriptions`.
+    pub(super) fn saved_replays(
+        &self,
+        subscriptions: &[Subscription],
+    ) -> (Vec<Search>, Vec<Range<usize>>) {
+        if self.replays.is_empty() || !self.keeps_deliveries() {
+            return Default::default();
+        }
+        let mut replays = self.replays.iter();
+        let first = replays.by_ref().take(SAVED_FILTERS_MAX);
+        let searches = first.map(|replay| replay.search.clone()).collect();
+        let later: HashSet<&str> = replays.map(Replay::filter).collect();
+        let mut ranges: Vec<Range<usize>> = Vec::new();
+        for (at, subscription) in subscriptions.iter().enumerate() {
+            if subscription.group.is_some() || !later.contains(&*subscription.filter) {
+                continue;
+            }
+            match ranges.last_mut().filter(|last| last.end == at) {
+                Some(last) => last.end += 1,
+                None => ranges.push(at..at + 1),
+            }
+        }
+        (searches, ranges)
+    }
+
     /// Goes on with the retained messages that the last connection did not send.
-    pub(super) async fn resume_replays(&mut self, searches: Vec<Search>) {
+    pub(super) async fn resume_replays(&mut self, searches: Vec<Search>, later: Vec<Range<usize>>) {
         if searches.is_empty() && self.outbound.next_due().is_none() {
             return;
         }
@@ -52,6 +92,11 @@ impl Connection {
                     .push_back(Replay::resumed(subscription, search));
             }
         }
+        let later = later
+            .into_iter()
+            .filter_map(|range| self.subscriptions.all.get(range));
+        let active = later.flatten().filter(|of| !of.is_suspended);
+        self.replays.extend(active.map(Replay::of));
     }
 
     /// Sends the deliveries of earlier connections again, as far as the window and the output have room.
@@ -98,37 +143,65 @@ impl Connection {
         retained.filter(|message| mark(0, message) == resend.mark)
     }
 
-    /// Acknowledges the returned messages of groups that a session has taken. The caller sets the deadline.
-    pub(super) async fn skip_taken(&mut self) {
-        let Some(queues) = &mut self.queues else {
+    /// Holds the returned messages of groups back, and asks whether a session has taken them. Other messages go on.
+    pub(super) fn ask_about_returned(&mut self) {
+        let Some(queues) = self.queues.as_mut().filter(|queues| queues.has_returns) else {
             return;
         };
-        let mut returned = Vec::new();
-        for delivery in queues.pending.iter().filter(|of| of.redelivered) {
+        queues.has_returns = false;
+        if !self.mqtt.stores_session_details() {
+            return;
+        }
+        let mut marked = Vec::new();
+        for delivery in std::mem::take(&mut queues.pending) {
             let receipt = delivery.receipt;
             let mut groups = queues.consumers.iter().filter(|of| of.shared.is_some());
-            if let Some(group) = groups.find(|of| of.consumer == receipt.consumer)
-                && let Arrived { message, .. } = Arrived::of(delivery, &self.mqtt.config.exchange)
+            if delivery.redelivered
+                && let Some(group) = groups.find(|of| of.consumer == receipt.consumer)
+                && let Arrived { message, .. } = Arrived::of(&delivery, &self.mqtt.config.exchange)
                 && message.qos == Qos::ExactlyOnce
             {
-                returned.push((
-                    receipt,
+                marked.push((
+                    delivery,
                     shared_mark(&group.queue, receipt.position, &message),
                 ));
+            } else {
+                queues.pending.push_back(delivery);
             }
         }
-        if !returned.is_empty() && self.mqtt.stores_session_details() {
-            let marks = returned.iter().map(|(_, mark)| *mark).collect();
-            let taken = self.mqtt.sessions.find_taken(marks).await;
-            for (receipt, mark) in returned {
-                if taken.contains(&mark) {
-                    queues.pending.retain(|of| of.receipt != receipt);
-                    queues.acknowledged.push(receipt);
-                }
-            }
+        if !marked.is_empty() {
+            let inquiries = queues.inquiries.get_or_insert_default();
+            inquiries.spawn(inquire(self.mqtt.clone(), marked));
         }
-        queues.has_returns = false;
     }
+
+    /// A message that a session has taken is only acknowledged.
+    pub(super) fn take_returned(&mut self, answered: Vec<Returned>) {
+        let queues = self.queues();
+        queues.inquiries.take_if(|inquiries| inquiries.is_empty());
+        for Returned { delivery, is_taken } in answered.into_iter().rev() {
+            match is_taken {
+                true => queues.acknowledged.push(delivery.receipt),
+                false => queues.pending.push_front(delivery),
+            }
+        }
+    }
+}
+
+/// Asks until every coordinator has answered.
+async fn inquire(mqtt: Arc<Mqtt>, marked: Vec<(Delivery, u64)>) -> Vec<Returned> {
+    let limit = mqtt.front.config.operation_timeout;
+    let taken = loop {
+        let marks = marked.iter().map(|(_, mark)| *mark).collect();
+        if let Ok(taken) = timeout(limit, mqtt.sessions.find_taken(marks)).await {
+            break taken;
+        }
+    };
+    let answer = |(delivery, mark)| Returned {
+        delivery,
+        is_taken: taken.contains(&mark),
+    };
+    marked.into_iter().map(answer).collect()
 }
 
 /// Several groups may have the same message at the same position.

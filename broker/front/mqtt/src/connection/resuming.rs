@@ -74,6 +74,7 @@ impl Connection {
                 expiry_s: 0,
                 sends_will: false,
                 in_flight: None,
+                user: None,
             });
             self.begin_anew(was_recorded).await?;
             self.accept(connect, false);
@@ -97,7 +98,8 @@ impl Connection {
         let active: Vec<_> = self.subscriptions.active().cloned().collect();
         self.provide(&active).await?;
         self.delete_imported_queue().await?;
-        self.resume_replays(in_flight.replays).await;
+        self.resume_replays(in_flight.replays, in_flight.later_replays)
+            .await;
         self.accept(connect, true);
         for packet_id in releases {
             self.encoder.ack(
@@ -125,8 +127,7 @@ impl Connection {
         };
         let relies_on_token = |will: &&Will| self.renews_token && will.allowed_by_token.is_some();
         self.token_will = will.as_ref().filter(relies_on_token).cloned().map(Box::new);
-        let user =
-            (self.mqtt.stores_session_details()).then(|| Box::from(self.client.user.as_str()));
+        let user = self.recorded_user();
         let (clean_start, expiry_s) = (connect.clean_start, self.expiry_s);
         let mut standing = if user.is_some() {
             Standing::Own
@@ -176,6 +177,11 @@ impl Connection {
                 _ => return Err(End::evicted(true)),
             }
         }
+    }
+
+    /// `None` below level 11.
+    pub(super) fn recorded_user(&self) -> Option<Box<str>> {
+        (self.mqtt.stores_session_details()).then(|| self.client.user.as_str().into())
     }
 
     /// The rights that the CONNECT will need on the session's queue.

@@ -130,7 +130,10 @@ impl Connection {
             return Ok(());
         }
         if self.subscriptions.is_stored {
-            self.save(Some(wanted.clone()), None).await?;
+            // The stored replays name subscriptions by their positions, which a removal changes.
+            let is_removal = wanted.len() < self.subscriptions.all.len();
+            let in_flight = is_removal.then(|| self.in_flight(&wanted));
+            self.save(Some(wanted.clone()), in_flight).await?;
         }
         let mut former = std::mem::replace(&mut self.subscriptions.all, wanted);
         let kept: HashSet<&Subscription> = self.subscriptions.all.iter().collect();

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 use std::sync::Arc;
-use std::sync::atomic::AtomicUsize;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 use broker_vhost::memory_charge::MemoryCharge;
 use parking_lot::Mutex;
@@ -15,6 +15,13 @@ const MESSAGE_BYTES: usize = 256;
 
 /// The limit of one inbox while memory is short. A longer message is a large one.
 const SHORT_ROOM_BYTES: usize = 64 << 10;
+
+/// The bytes of the messages that the inboxes and outputs of a broker hold. Each kind has the limit for itself.
+#[derive(Clone, Default)]
+pub(super) struct Held {
+    small: Arc<AtomicUsize>,
+    large: Arc<AtomicUsize>,
+}
 
 /// One message for all its subscribers.
 pub(crate) struct Fanned {
@@ -41,11 +48,11 @@ pub(super) struct Room {
     memory: Memory,
 }
 
-/// The memory of all inboxes.
+/// The memory for one kind of message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Memory {
     Plenty,
-    /// Half is used. The rest is for the readers that are ready.
+    /// Stalled readers have had their part.
     Scarce,
     UsedUp,
 }
@@ -78,17 +85,35 @@ struct Waiting {
     is_closed: bool,
 }
 
+impl Held {
+    pub(super) fn large_bytes(&self) -> usize {
+        self.large.load(Ordering::Relaxed)
+    }
+}
+
 impl Fanned {
-    pub(super) fn new(arrived: Arrived, total: &Arc<AtomicUsize>) -> Arc<Self> {
-        let mut charge = MemoryCharge::of(total);
+    pub(super) fn new(arrived: Arrived, held: &Held) -> Arc<Self> {
+        let mut charge = MemoryCharge::of(match Self::is_large(&arrived) {
+            true => &held.large,
+            false => &held.small,
+        });
         charge.add(MESSAGE_BYTES + arrived.message.size());
         Arc::new(Self { arrived, charge })
     }
 
+    pub(super) fn is_large(arrived: &Arrived) -> bool {
+        MESSAGE_BYTES + arrived.message.size() > SHORT_ROOM_BYTES
+    }
+
     pub(super) fn room(&self, inbox_bytes_max: usize, total_max: usize) -> Room {
-        let memory = match self.charge.total() - self.charge.own() {
-            others if others <= total_max / 2 => Memory::Plenty,
-            others if others <= total_max => Memory::Scarce,
+        // Large messages are taken back from stalled readers when others need their memory. Small ones are not.
+        let stalled_max = match self.large_bytes() {
+            0 => total_max / 2,
+            _ => total_max,
+        };
+        let memory = match self.charge.total() {
+            total if total <= stalled_max => Memory::Plenty,
+            total if total - self.charge.own() <= total_max => Memory::Scarce,
             _ => Memory::UsedUp,
         };
         Room {
@@ -143,9 +168,11 @@ impl Inbox {
             return Put::default();
         }
         let is_ready = waiting.reader == Reader::Ready;
-        let is_short =
-            room.memory == Memory::UsedUp || (room.memory == Memory::Scarce && !is_ready);
-        if is_short && fanned.large_bytes() > 0 {
+        let is_short = match waiting.reader {
+            Reader::Stalled => room.memory != Memory::Plenty,
+            Reader::Ready | Reader::Busy => room.memory == Memory::UsedUp,
+        };
+        if is_short && !is_ready && fanned.large_bytes() > 0 {
             return Put {
                 dropped: 1,
                 is_crowded: false,
@@ -213,6 +240,19 @@ impl Inbox {
         self.waiting.lock().shed(bytes_max, false)
     }
 
+    /// Drops the large messages, if the inbox has such a reader. Returns their number.
+    pub(super) fn drop_large(&self, reader: Reader) -> u64 {
+        let mut waiting = self.waiting.lock();
+        if waiting.reader != reader || waiting.largest_bytes == 0 {
+            return 0;
+        }
+        let before = waiting.messages.len();
+        waiting.messages.retain(|of| of.large_bytes() == 0);
+        waiting.bytes = waiting.messages.iter().map(|of| of.charge.own()).sum();
+        waiting.largest_bytes = 0;
+        (before - waiting.messages.len()) as u64
+    }
+
     fn relieve(&self, waiting: &mut Waiting) {
         let (bytes, is_ready) = (waiting.bytes, waiting.reader == Reader::Ready);
         if waiting
@@ -261,12 +301,10 @@ impl Inbox {
 
 #[cfg(test)]
 mod tests {
-    use std::sync::atomic::Ordering;
-
     use super::*;
     use crate::message::Message;
 
-    fn fanned(payload: Vec<u8>, total: &Arc<AtomicUsize>) -> Arc<Fanned> {
+    fn fanned(payload: Vec<u8>, total: &Held) -> Arc<Fanned> {
         let message = Message {
             payload: payload.into(),
             ..Message::default()
@@ -298,7 +336,7 @@ mod tests {
 
     /// The sizes of the payloads that the reader gets.
     fn kept(reader: Reader, memory: Memory, sizes: &[usize]) -> Vec<usize> {
-        let (inbox, total) = (inbox(reader), Arc::default());
+        let (inbox, total) = (inbox(reader), Held::default());
         for (position, size) in (0..).zip(sizes) {
             inbox.put(
                 &fanned(vec![0; *size], &total),
@@ -315,7 +353,7 @@ mod tests {
 
     #[test]
     fn a_full_inbox_drops_its_oldest_and_takes_each_message_once() {
-        let (inbox, total) = (inbox(Reader::Stalled), Arc::default());
+        let (inbox, total) = (inbox(Reader::Stalled), Held::default());
         let room = room(2 * (MESSAGE_BYTES + 1), Memory::Plenty);
         let put = |number: u8| {
             inbox
@@ -331,7 +369,7 @@ mod tests {
                 .collect::<Vec<_>>()
         });
         assert_eq!(taken, [[2], [3]]);
-        assert_eq!(total.load(Ordering::Relaxed), 0);
+        assert_eq!(total.small.load(Ordering::Relaxed), 0);
     }
 
     #[test]
@@ -361,7 +399,7 @@ mod tests {
         for relief in reliefs {
             let (inbox, large) = (
                 inbox(Reader::Ready),
-                fanned(vec![0; LARGE], &Arc::default()),
+                fanned(vec![0; LARGE], &Held::default()),
             );
             assert!(
                 inbox
@@ -376,21 +414,40 @@ mod tests {
     }
 
     #[test]
-    fn a_broker_that_holds_too_much_keeps_only_small_messages() {
-        let total = Arc::default();
-        let large = fanned(vec![0; LARGE], &total);
-        assert_eq!(large.room(1 << 20, 1_000).memory, Memory::Plenty);
-        let memory = |total_max| fanned(vec![0], &total).room(1 << 20, total_max).memory;
+    fn a_stalled_reader_gets_no_message_that_passes_the_limit() {
+        let held = Held::default();
+        let _first = fanned(vec![0; LARGE], &held);
+        let memory = |size, total_max| fanned(vec![0; size], &held).room(1 << 20, total_max).memory;
         assert_eq!(
-            [LARGE + 1_000, 1_000].map(memory),
-            [Memory::Scarce, Memory::UsedUp]
+            [5 * LARGE, 3 * LARGE, LARGE].map(|total_max| memory(3 * LARGE, total_max)),
+            [Memory::Plenty, Memory::Scarce, Memory::UsedUp]
         );
+        assert_eq!(memory(1, LARGE), Memory::Plenty);
+    }
+
+    #[test]
+    fn a_ready_reader_loses_nothing_while_memory_is_short() {
         let sizes = [40_000, LARGE, 40_001];
-        assert_eq!(kept(Reader::Ready, Memory::Scarce, &sizes), sizes);
         assert_eq!(kept(Reader::Stalled, Memory::Scarce, &sizes), [40_001]);
+        assert_eq!(kept(Reader::Busy, Memory::Scarce, &sizes), sizes);
+        assert_eq!(kept(Reader::Busy, Memory::UsedUp, &sizes), [40_001]);
+        assert_eq!(kept(Reader::Ready, Memory::UsedUp, &sizes), sizes);
+    }
+
+    #[test]
+    fn large_messages_are_taken_back_only_from_the_named_reader() {
+        let (inbox, held) = (inbox(Reader::Busy), Held::default());
+        for (position, size) in (0..).zip([LARGE, 1, LARGE]) {
+            inbox.put(
+                &fanned(vec![0; size], &held),
+                position,
+                room(1 << 20, Memory::Plenty),
+            );
+        }
         assert_eq!(
-            kept(Reader::Ready, Memory::UsedUp, &sizes),
-            [40_000, 40_001]
+            [Reader::Stalled, Reader::Busy].map(|reader| inbox.drop_large(reader)),
+            [0, 2]
         );
+        assert_eq!((held.large_bytes(), inbox.take(1).len()), (0, 1));
     }
 }

@@ -1,5 +1,6 @@
 //! A session's stored state, and the commands and replies of its coordinator. All are JSON, on disk and between brokers.
 
+use std::ops::Range;
 use std::sync::Arc;
 
 use api::admin::{MqttSession, MqttSessionSummary};
@@ -65,6 +66,9 @@ pub(crate) struct InFlight {
     /// The retained messages that subscriptions have still to get. Needs level 11.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) replays: Vec<Search>,
+    /// The replays that follow those, as positions among the session's subscriptions. Needs level 11.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) later_replays: Vec<Range<usize>>,
 }
 
 /// Who asks for a session. A broker of an older release neither sends nor reads it.
@@ -94,6 +98,9 @@ pub(crate) enum Command {
         subscriptions: Option<Vec<Subscription>>,
         #[serde(rename = "flights")]
         in_flight: Option<InFlight>,
+        /// For a session that has none, because it was connected below level 11.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        user: Option<Box<str>>,
     },
     Disconnect {
         connection: u64,
@@ -101,6 +108,8 @@ pub(crate) enum Command {
         sends_will: bool,
         #[serde(rename = "flights")]
         in_flight: Option<InFlight>,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        user: Option<Box<str>>,
     },
     /// The client has sent DISCONNECT, and its connection has not ended yet.
     DiscardWill {

@@ -86,6 +86,9 @@ struct Head {
     /// The user of the last owner. Needs level 11.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     user: Option<Box<str>>,
+    /// The user before the last CONNECT, if that has changed it. Empty for a session that had none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    former_user: Option<Box<str>>,
     /// Whether the owner resumed the session, kept for a repeated CONNECT. `None`: there was no record.
     is_resumed: Option<bool>,
     /// The session began without a record, and has saved no subscriptions yet.
@@ -113,6 +116,7 @@ impl Session {
         SESSION_BYTES
             + key.len()
             + self.head.user.as_deref().map_or(0, str::len)
+            + self.head.former_user.as_deref().map_or(0, str::len)
             + self.subscriptions.len()
             + self.in_flight.len()
             + size_of_val(&*self.shared_marks)
@@ -215,7 +219,12 @@ impl Table {
                 connection,
                 subscriptions,
                 in_flight,
+                user,
             } => self.with_owned(key, connection, |table, session| {
+                if session.head.user.is_none() && user.is_some() {
+                    session.head.user = user;
+                    table.write_head(key, session);
+                }
                 table.save(key, session, subscriptions, in_flight)
             }),
             Command::Disconnect {
@@ -223,7 +232,9 @@ impl Table {
                 expiry_s,
                 sends_will,
                 in_flight,
+                user,
             } => self.with_owned(key, connection, |table, session| {
+                session.head.user = session.head.user.take().or(user);
                 table.save(key, session, None, in_flight);
                 if !sends_will {
                     table.set(WILL, key, &mut session.will, Part::default());
@@ -312,7 +323,7 @@ impl Table {
         let after = |seconds: u32| now_ms + i64::from(seconds) * 1_000;
         session.cancelled_will = None;
         let head = &mut session.head;
-        head.owner = None;
+        (head.owner, head.former_user) = (None, None);
         head.ends_at_ms = (head.expiry_s != FOR_EVER).then(|| after(head.expiry_s));
         head.will_at_ms =
             decode::<Will>(&session.will).map(|will| after(will.delay_s.min(head.expiry_s)));

@@ -102,6 +102,9 @@ impl Table {
             head.is_unsaved = head.is_resumed.is_none() || session.head.is_unsaved;
             head.former_expiry_s = session.head.expiry_s;
             head.former_ends_at_ms = session.head.ends_at_ms;
+            if head.is_resumed.is_some() && head.user != session.head.user {
+                head.former_user = Some(session.head.user.take().unwrap_or_default());
+            }
         }
         let pending = session.head.will_at_ms.filter(|_| !session.will.is_empty());
         session.cancelled_will = pending.map(|at_ms| Box::new((session.will.clone(), at_ms)));
@@ -122,6 +125,9 @@ impl Table {
             .unzip();
         self.set(WILL, key, &mut session.will, will.unwrap_or_default());
         let head = &mut session.head;
+        if let Some(former) = head.former_user.take() {
+            head.user = (!former.is_empty()).then_some(former);
+        }
         (head.owner, head.expiry_s, head.will_at_ms) = (None, head.former_expiry_s, will_at_ms);
         head.ends_at_ms = if head.expiry_s == 0 {
             Some(now_ms)

@@ -79,6 +79,7 @@ fn subscribe(connection: u64) -> Command {
         connection,
         subscriptions: Some(vec![Subscription::default()]),
         in_flight: None,
+        user: None,
     }
 }
 
@@ -88,6 +89,7 @@ fn disconnect(connection: u64, expiry_s: u32, sends_will: bool) -> Command {
         expiry_s,
         sends_will,
         in_flight: None,
+        user: None,
     }
 }
 
@@ -381,6 +383,39 @@ fn a_stranger_changes_nothing_until_its_rights_are_checked() {
     }
 }
 
+/// The user that the next coordinator finds.
+fn stored_user(scene: &mut Scene) -> Option<&str> {
+    scene.fail_over();
+    scene.table.sessions[&key("/", "c")].head.user.as_deref()
+}
+
+#[test]
+fn a_session_that_was_connected_below_level_11_gets_its_user() {
+    for mut command in [subscribe(1), disconnect(1, 10, true)] {
+        if let Command::Save { user, .. } | Command::Disconnect { user, .. } = &mut command {
+            *user = Some("ann".into());
+        }
+        let mut scene = Scene::new(LIMITS);
+        scene.run(by(connect(1, 10, None), None, false));
+        scene.run(command);
+        assert_eq!(stored_user(&mut scene), Some("ann"));
+    }
+}
+
+#[test]
+fn a_failed_connect_leaves_the_session_to_its_user() {
+    for user in [Some("ann"), Some("bob"), None] {
+        let mut scene = Scene::new(LIMITS);
+        scene.run(by(connect(1, 10, None), user, false));
+        scene.run(subscribe(1));
+        scene.run(disconnect(1, 10, true));
+        scene.run(by(connect(2, 10, None), Some("bob"), true));
+        assert_eq!(stored_user(&mut scene), Some("bob"));
+        scene.run(Command::Withdraw { connection: 2 });
+        assert_eq!(stored_user(&mut scene), user);
+    }
+}
+
 #[test]
 fn the_connect_of_an_older_broker_has_no_claim() {
     let mut command = serde_json::to_value(connect(1, 10, None)).unwrap();
@@ -404,6 +439,7 @@ fn the_next_coordinator_knows_the_shared_messages_that_a_session_has_taken() {
         connection: 1,
         subscriptions: None,
         in_flight: Some(in_flight),
+        user: None,
     });
     assert_eq!(find(&mut scene), Reply::Taken(vec![7]));
     scene.fail_over();
