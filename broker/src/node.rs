@@ -97,7 +97,11 @@ pub fn run(config: Config) -> BoxFuture<'static, anyhow::Result<End>> {
         let mut terminate = signal(SignalKind::terminate())?;
         let mut interrupt = signal(SignalKind::interrupt())?;
         config.log_warnings();
-        if broker_config::available::memory_bytes() < SMALL_MEMORY_BYTES {
+        let memory_bytes = broker_config::available::memory_bytes();
+        if let Err(error) = broker_runtime::memory::watch(memory_bytes) {
+            tracing::warn!(%error, "the broker cannot measure its memory, so load may take it past its limit");
+        }
+        if memory_bytes < SMALL_MEMORY_BYTES {
             broker_runtime::trim::map_large_blocks();
         } else {
             broker_runtime::trim::keep_request_buffers();

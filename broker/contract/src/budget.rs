@@ -1,5 +1,6 @@
 //! Bounds the memory of the schema work that the connections of one broker do at once.
 
+use broker_runtime::memory::{self, Reservation};
 use broker_runtime::trim::trim;
 use parking_lot::{Condvar, Mutex};
 
@@ -12,6 +13,8 @@ const SMALL_BYTES: usize = 16 << 10;
 const TRIMMED_BYTES: usize = 8 << 20;
 /// Of a parsed JSON object with members.
 const OBJECT_BYTES: usize = 700;
+/// Of the other parsed values, for each byte of their text.
+const VALUE_BYTES: usize = 16;
 
 static PAYLOADS: Budget = Budget::new(schema::JSON_BYTES_MAX);
 static SLOW_PAYLOADS: Budget = Budget::new(schema::JSON_BYTES_MAX);
@@ -33,12 +36,22 @@ pub(crate) fn checking_json<T>(payload: &[u8], pace: &Pace, check: impl FnOnce()
         false => &PAYLOADS,
     };
     let _share = is_bounded.then(|| budget.take(payload.len()));
+    let objects = || payload.iter().filter(|byte| **byte == b'{').count();
+    let objects_bytes = if is_bounded {
+        objects() * OBJECT_BYTES
+    } else {
+        0
+    };
+    let _reservation = is_bounded.then(|| reserve(objects_bytes + payload.len() * VALUE_BYTES));
     let checked = pace.run(payload.len(), check);
-    if is_bounded {
-        let objects = payload.iter().filter(|byte| **byte == b'{').count();
-        return_freed_memory(objects * OBJECT_BYTES);
-    }
+    return_freed_memory(objects_bytes);
     checked
+}
+
+/// Waits until the broker has the memory for large work.
+pub(crate) fn reserve(bytes: usize) -> Option<Reservation<'static>> {
+    let wait = || run_blocking(|| memory::PROCESS.reserve_blocking(bytes));
+    (bytes >= memory::LARGE_BYTES).then(|| memory::PROCESS.try_reserve(bytes).unwrap_or_else(wait))
 }
 
 /// Gives the memory that earlier work has freed back to the system, if one piece of work takes `bytes` and that is much.

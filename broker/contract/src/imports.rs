@@ -6,7 +6,7 @@ use machine::metadata::registry::{Place, Reference, Refusal, Registry, Schema};
 use model::schema::Format;
 use schema::{Import, Rules, Source};
 
-use crate::budget::return_freed_memory;
+use crate::budget::{reserve, return_freed_memory};
 use crate::registration::Refused;
 
 /// References in a row.
@@ -99,7 +99,9 @@ impl<'a> Imports<'a> {
     }
 
     pub(crate) fn parse(&self, text: &str, rules: Rules) -> Result<schema::Schema, Refused> {
-        return_freed_memory(self.parsed_bytes(text));
+        let bytes = self.parsed_bytes(text);
+        return_freed_memory(bytes);
+        let _reservation = reserve(bytes);
         schema::Schema::parse(self.source(text, rules)).map_err(Refused::invalid_schema)
     }
 

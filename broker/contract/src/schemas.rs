@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
+use broker_runtime::memory;
 use machine::metadata::registry::{Registry, Schema, Stored, name};
 use model::schema::Format;
 use parking_lot::RwLock;
@@ -17,9 +18,29 @@ use crate::pace::Pace;
 const CACHE_BYTES_MAX: usize = 96 << 20;
 const ENTRY_BYTES: usize = 1 << 10;
 
-#[derive(Default)]
 pub(crate) struct Schemas {
-    cache: RwLock<Cache>,
+    cache: Arc<RwLock<Cache>>,
+}
+
+impl Default for Schemas {
+    fn default() -> Self {
+        let cache = Arc::<RwLock<Cache>>::default();
+        let weak = Arc::downgrade(&cache);
+        memory::PROCESS.follow(move || {
+            let cache = weak.upgrade();
+            cache.inspect(|cache| cache.write().make_room(0)).is_some()
+        });
+        Self { cache }
+    }
+}
+
+impl Cache {
+    /// A parse takes long, so the cache gives way only when senders do.
+    fn make_room(&mut self, bytes: usize) {
+        if self.bytes + bytes > memory::PROCESS.level().bound(CACHE_BYTES_MAX) {
+            *self = Self::default();
+        }
+    }
 }
 
 #[derive(Default)]
@@ -76,9 +97,7 @@ impl Schemas {
             + Imports::of(registry, subject, *format, references)
                 .map_or(0, |imports| imports.parsed_bytes(text));
         let mut cache = self.cache.write();
-        if cache.bytes + bytes > CACHE_BYTES_MAX {
-            *cache = Cache::default();
-        }
+        cache.make_room(bytes);
         cache.bytes += bytes;
         cache
             .parsed

@@ -9,6 +9,7 @@
 //! exactly one of [`Effect::Settled`], [`Effect::Died`], [`Effect::Purged`]; a consumer never holds more
 //! than its prefetch; with a single active consumer at most one gets messages.
 
+mod allowance;
 mod backlog;
 pub mod config;
 mod consumers;
@@ -421,7 +422,7 @@ impl Machine {
             Some(delay_ms) => self.delayed.add(after(now_ms, delay_ms), message),
             None => self.ready.push(message),
         }
-        self.advance_with(Some(position), now_ms, effects);
+        self.advance_with(Some(position), &mut 0, now_ms, effects);
         Enqueued::Accepted
     }
 
@@ -460,6 +461,7 @@ impl Machine {
     ) -> Result<(), ExclusiveInUse> {
         let attach = consumer.attach;
         let is_as_classic = self.config.kind == Kind::Classic || self.config.was_classic;
+        self.consumers.restore_window(&attach);
         if self.consumers.is_consuming(attach.key) {
             // Told again, perhaps with another prefetch.
             self.consumers.limit(attach.key, attach.prefetch);
@@ -647,7 +649,7 @@ impl Machine {
         self.disuse.used(now_ms);
         self.release_due(now_ms);
         self.expire(now_ms, effects);
-        let message = self.pop_ready()?;
+        let message = self.pop_ready(|_, _| true)?;
         let got = Got {
             position: message.position,
             redelivered: message.redelivered,
@@ -687,6 +689,7 @@ impl Machine {
             && !self.ready.is_empty()
             && !self.consumers.is_paused
             && self.consumers.turns().next().is_some()
+            && self.held_back_bytes().is_none()
         {
             // Many messages were looked at, and all have to wait for others of their keys: it goes on at once.
             return Some(0);
@@ -806,21 +809,36 @@ impl Machine {
 
     /// Delivers while someone has credit, then expires and trims what is left.
     fn advance(&mut self, now_ms: i64, effects: &mut Vec<Effect>) {
-        self.advance_with(None, now_ms, effects);
+        self.advance_with(None, &mut 0, now_ms, effects);
     }
 
     /// As [`Self::advance`], while the message at position `arriving` is being enqueued.
-    fn advance_with(&mut self, arriving: Option<u64>, now_ms: i64, effects: &mut Vec<Effect>) {
+    fn advance_with(
+        &mut self,
+        arriving: Option<u64>,
+        allowance: &mut u64,
+        now_ms: i64,
+        effects: &mut Vec<Effect>,
+    ) {
         self.release_due(now_ms);
         self.consumers.tell_activity(effects);
+        // A message that waits would count against the limit.
+        let is_limited = self.config.length_max.is_some() || self.config.length_bytes_max.is_some();
         while !self.ready.is_empty() {
             self.expire_but(arriving, now_ms, effects);
             let Some(consumer) = self.consumers.next() else {
                 break;
             };
-            let Some(message) = self.pop_ready() else {
+            let may_go = |consumers: &Consumers, next: &Message| {
+                u64::from(next.size) <= *allowance
+                    || (Some(next.position) == arriving
+                        && (is_limited || allowance::cannot_wait(next)))
+                    || !consumers.needs_allowance(consumer, next.size)
+            };
+            let Some(message) = self.pop_ready(may_go) else {
                 break;
             };
+            *allowance = allowance.saturating_sub(message.size.into());
             effects.push(Effect::Deliver {
                 consumer,
                 position: message.position,
@@ -831,7 +849,10 @@ impl Machine {
             self.hold(now_ms, consumer, message);
         }
         self.expire(now_ms, effects);
-        self.trim(effects);
+        // Messages that came back are not dropped for the length limit while a consumer would take them.
+        if arriving.is_some() || self.held_back_bytes().is_none() {
+            self.trim(effects);
+        }
         if self.consumers.has_askers() {
             let (has_next, available) = (!self.ready.is_empty(), self.ready_len());
             self.consumers.answer(has_next, available, effects);

@@ -6,12 +6,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
+use broker_runtime::memory;
 use parking_lot::Mutex;
 use tokio_util::task::TaskTracker;
 use tokio_util::task::task_tracker::TaskTrackerToken;
 
 /// Longest wait of a listener for evicted connections to close.
 const EVICTION_WAIT_MAX: Duration = Duration::from_secs(1);
+
+/// A front takes so many connections while the broker's memory is exhausted, so that consumers can come and free it.
+const EXHAUSTED_CONNECTIONS_MAX: usize = 256;
 
 /// Counts the open connections of one front, in total and by address.
 #[derive(Clone, Debug)]
@@ -21,6 +25,8 @@ pub struct Connections(Arc<Inner>);
 struct Inner {
     bounds: ArcSwap<Bounds>,
     open: Mutex<Open>,
+    /// `None` for administration, which has a part of the reserve.
+    memory: Option<&'static memory::Budget>,
     /// Holds the tokens of [`Connections::may_free_room`]. It is closed, so a wait ends with the last token.
     freeing: TaskTracker,
 }
@@ -75,11 +81,21 @@ pub struct Permit {
 
 impl Connections {
     pub fn new(bounds: Bounds) -> Self {
+        Self::with(bounds, None)
+    }
+
+    /// As [`Self::new`], and refuses further connections while `memory` is exhausted.
+    pub fn within(bounds: Bounds, memory: &'static memory::Budget) -> Self {
+        Self::with(bounds, Some(memory))
+    }
+
+    fn with(bounds: Bounds, memory: Option<&'static memory::Budget>) -> Self {
         let freeing = TaskTracker::new();
         freeing.close();
         Self(Arc::new(Inner {
             bounds: ArcSwap::from_pointee(bounds),
             open: Mutex::default(),
+            memory,
             freeing,
         }))
     }
@@ -115,6 +131,13 @@ impl Connections {
         let mut open = self.0.open.lock();
         let from_there = open.by_address.get(&address).copied().unwrap_or_default();
         if open.total >= bounds.total_max || from_there >= bounds.of(address) {
+            return None;
+        }
+        let is_exhausted = self
+            .0
+            .memory
+            .is_some_and(|memory| memory.level() == memory::Level::Exhausted);
+        if is_exhausted && open.total >= EXHAUSTED_CONNECTIONS_MAX {
             return None;
         }
         open.total += 1;
@@ -173,6 +196,17 @@ mod tests {
         for wrong in ["127.0.0.1", "127.0.0.1:x", "host:1"] {
             assert_eq!(Bounds::overrides(wrong), Err(wrong.to_owned()));
         }
+    }
+
+    #[test]
+    fn exhausted_memory_leaves_room_for_few_connections() {
+        static MEMORY: memory::Budget = memory::Budget::new(16);
+        let connections = Connections::within(bounds(999, 999, ""), &MEMORY);
+        MEMORY.record(16, 0);
+        let open: Vec<_> = std::iter::from_fn(|| connections.admit(HERE)).collect();
+        assert_eq!(open.len(), EXHAUSTED_CONNECTIONS_MAX);
+        MEMORY.record(0, 0);
+        assert!(connections.admit(HERE).is_some());
     }
 
     #[test]

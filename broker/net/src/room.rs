@@ -4,22 +4,30 @@
 //! Who holds such bytes counts them through a [`Claim`], step by step. While the room is full nobody
 //! takes a step but one at a time, so that something moves always; and clients that do not move their
 //! bytes meanwhile ([`Progress`]) are let go, so that slow ones do not hold up all others.
+//!
+//! The bound shrinks with the level of the broker's memory budget.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 
+use broker_runtime::memory::{self, Level};
 use tokio::sync::{Mutex, Notify};
 use tokio::time::Instant;
 
 /// Bytes that count as progress, and less if they are all there is to move.
 const PROGRESS_BYTES: usize = 64 << 10;
 
+/// A holder of more waits while the broker's memory is exhausted. Kafka's default request is smaller.
+const LARGE_BYTES: usize = 2 << 20;
+const MEMORY_POLL_INTERVAL: Duration = Duration::from_millis(10);
+
 /// The count and its bound, which is passed by no more than one step of each thread and one holder that
 /// is let in beyond it. A step that skips admission comes on top: see [`Claim::set`].
 #[derive(Debug)]
 pub struct Room {
     bytes_max: AtomicUsize,
+    memory: &'static memory::Budget,
     used: AtomicUsize,
     /// Somebody was let in though the room is full.
     beyond: AtomicBool,
@@ -48,14 +56,28 @@ pub struct Progress {
 
 impl Room {
     pub fn new(bytes_max: usize) -> Arc<Self> {
-        Arc::new(Self {
+        Self::within(bytes_max, &memory::PROCESS)
+    }
+
+    /// A room whose bound does not shrink, for bytes that stay as long as their client.
+    pub fn fixed(bytes_max: usize) -> Arc<Self> {
+        static UNLIMITED: memory::Budget = memory::Budget::new(usize::MAX);
+        Self::within(bytes_max, &UNLIMITED)
+    }
+
+    fn within(bytes_max: usize, memory: &'static memory::Budget) -> Arc<Self> {
+        let room = Arc::new(Self {
             bytes_max: AtomicUsize::new(bytes_max),
+            memory,
             used: AtomicUsize::new(0),
             beyond: AtomicBool::new(false),
             turn: Mutex::new(()),
             freed: Notify::new(),
             filled: Notify::new(),
-        })
+        });
+        let weak = Arc::downgrade(&room);
+        memory.follow(move || weak.upgrade().inspect(|room| room.wake()).is_some());
+        room
     }
 
     pub fn claim(self: &Arc<Self>) -> Claim {
@@ -76,12 +98,17 @@ impl Room {
     }
 
     pub fn bytes_max(&self) -> usize {
-        self.bytes_max.load(Ordering::Relaxed)
+        let bytes_max = self.bytes_max.load(Ordering::Relaxed);
+        self.memory.level().bound(bytes_max)
     }
 
     /// Sets another bound. What is claimed beyond a lower one stays until it is given back.
     pub fn resize(&self, bytes_max: usize) {
         self.bytes_max.store(bytes_max, Ordering::Relaxed);
+        self.wake();
+    }
+
+    fn wake(&self) {
         self.freed.notify_one();
         if self.is_full() {
             self.filled.notify_waiters();
@@ -113,7 +140,11 @@ impl Claim {
     /// Waits until the holder may take its next step: the room is not full, or this is the one that is
     /// let in beyond. Cancel-safe.
     pub async fn admit(&mut self) {
-        if self.try_admit() {
+        // It must not queue behind the holders that wait for its end.
+        while self.lacks_memory() {
+            tokio::time::sleep(MEMORY_POLL_INTERVAL).await;
+        }
+        if self.beyond || self.try_admit() {
             return;
         }
         let room = self.room.clone();
@@ -130,10 +161,15 @@ impl Claim {
     /// As [`Self::admit`] without waiting.
     pub fn try_admit(&mut self) -> bool {
         if self.beyond || !self.room.is_full() {
-            return true;
+            return !self.lacks_memory();
         }
         self.beyond = !self.room.beyond.swap(true, Ordering::AcqRel);
         self.beyond
+    }
+
+    /// The holder is beyond the bound, and its next step would take the broker's reserve. Its caller refuses the client if that lasts.
+    pub fn lacks_memory(&self) -> bool {
+        self.beyond && self.bytes >= LARGE_BYTES && self.room.memory.level() == Level::Exhausted
     }
 
     /// What the holder holds now. More than before is a step, which wants to be admitted first.

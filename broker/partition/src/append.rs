@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use broker_runtime::memory;
 use bytes::Bytes;
 use machine::replica::transactions::{Verification, Writer};
 use machine::replica::{Ack, Refusal};
@@ -183,6 +184,11 @@ const HERE_BYTES_MAX: usize = 64 << 10;
 /// Bytes that it may have inside; a larger one is left to another thread all the same.
 const HERE_INFLATED_BYTES_MAX: usize = 1 << 20;
 
+/// A producer's batch inflates to at most an eighth of the broker's memory, or to what any batch may.
+static INFLATED_BYTES_MAX: std::sync::LazyLock<usize> = std::sync::LazyLock::new(|| {
+    inflate::bytes_max(0).max(broker_config::available::memory_bytes() / 8)
+});
+
 /// A batch whose envelope is in order. What is left to check is its records, and what is left to decide
 /// needs the replica.
 #[derive(Clone)]
@@ -303,6 +309,13 @@ impl Unchecked {
             return self.walk_payload(payload);
         }
         let max = inflate::bytes_max(payload.len());
+        // Most batches need no reservation. The second try reports a fault.
+        if let Ok(inflated) = inflate::inflate(codec, payload, max.min(2 * memory::LARGE_BYTES)) {
+            return self.walk_payload(&inflated);
+        }
+        let max = max.min(*INFLATED_BYTES_MAX);
+        // The decoder's window or a revision of the records takes as much again.
+        let _reservation = memory::PROCESS.reserve_blocking(2 * max);
         self.walk_payload(&inflate::inflate(codec, payload, max)?)
     }
 

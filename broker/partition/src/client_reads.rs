@@ -14,6 +14,7 @@ use prometheus_client::metrics::counter::Counter;
 use tokio::runtime;
 
 use self::ahead::{ReadAhead, Wanted};
+use super::large_read::LargeReplies;
 use super::{Handle, Read, ReadData, ReadError, read::is_shown_as_stored};
 
 /// File ranges that wait for sockets, each of which keeps a file open. Further reads are copied.
@@ -31,6 +32,7 @@ pub struct ClientReads {
     ranges: Arc<RangeBudget>,
     buffers: Arc<Buffers>,
     ahead: ReadAhead,
+    large: Arc<LargeReplies>,
     activity: Mutex<Activity>,
     runtime: runtime::Handle,
 }
@@ -45,14 +47,15 @@ enum Activity {
 
 impl ClientReads {
     /// Keeps at most `bytes_max` in memory: two thirds are read ahead, and one third are spare buffers.
-    /// Must be called inside a runtime.
-    pub fn new(bytes_max: usize) -> Arc<Self> {
+    /// Large batches in replies stay within `reply_bytes_max`. Must be called inside a runtime.
+    pub fn new(bytes_max: usize, reply_bytes_max: usize) -> Arc<Self> {
         let ranges_max = FILE_RANGES_MAX.min(available::open_files() / DESCRIPTORS_PER_RANGE);
         let buffers = Buffers::new(bytes_max / 3);
         Arc::new(Self {
             ranges: RangeBudget::new(ranges_max),
             ahead: ReadAhead::new(bytes_max / 3 * 2, buffers.clone()),
             buffers,
+            large: LargeReplies::new(reply_bytes_max),
             activity: Mutex::new(Activity::Idle),
             runtime: runtime::Handle::current(),
         })
@@ -84,10 +87,13 @@ impl ClientReads {
             let options = FetchOptions {
                 ranges: (sends_files && is_shown_as_stored(now, &read)).then_some(&self.ranges),
                 buffers: Some(&self.buffers),
+                admits: None,
             };
             let fetched = match self.ahead.take(reader, wanted) {
                 Some(fetched) => fetched,
-                None => reader.fetch(read.offset, limit, read.max_bytes, options)?,
+                None => self.large.fetch(options, |options| {
+                    reader.fetch(read.offset, limit, read.max_bytes, options)
+                })?,
             };
             self.ahead.continue_after(reader, wanted, &fetched);
             Ok(fetched)

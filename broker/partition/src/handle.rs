@@ -12,7 +12,7 @@ use std::sync::{
 use arc_swap::{ArcSwap, ArcSwapOption};
 use broker_metadata::Contact;
 use bytes::Bytes;
-use commitlog::{FetchOptions, Fetched, Reader};
+use commitlog::{Fetched, Reader};
 use machine::metadata::tier::Tier;
 use machine::replica::producers::ActiveProducer;
 use machine::replica::transactions::{Open, OpenByProducer};
@@ -377,7 +377,9 @@ impl Handle {
     pub fn read(&self, read: Read) -> Result<ReadData, ReadError> {
         let reader = &self.0.reader;
         self.read_by(read, |_, limit| {
-            reader.fetch(read.offset, limit, read.max_bytes, FetchOptions::default())
+            crate::large_read::fetch_blocking(|options| {
+                reader.fetch(read.offset, limit, read.max_bytes, options)
+            })
         })
     }
 

@@ -28,6 +28,7 @@ mod handle;
 mod inflate;
 mod inspect;
 mod key_versions;
+mod large_read;
 pub mod leaders;
 mod log_ends;
 mod metrics;

@@ -5,13 +5,16 @@
 //! Whoever holds bodies counts them in once per batch through a [`Share`] (or, on their way to a host,
 //! an `inflight::Permit`): classic caches, bodies of quorum shards, what is in flight. Above the *tight*
 //! mark the classic caches give way to their logs; at the bound the broker is *short* of memory and
-//! publishers wait (`pressure`). Consumers are never held back by it: they are what makes room.
+//! publishers wait (`pressure`). Both marks fall with the level of the broker's memory budget. Consumers wait only for
+//! `deliveries`.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use broker_runtime::memory;
 use tokio::sync::Notify;
 
+use crate::deliveries::Deliveries;
 use crate::mailbox::charge::Delivering;
 
 pub(super) use broker_config::available;
@@ -34,8 +37,10 @@ pub(crate) struct Budget {
     used: AtomicUsize,
     bytes_max: AtomicUsize,
     /// A mark was passed, in either direction.
-    passed: Notify,
+    passed: Arc<Notify>,
+    memory: &'static memory::Budget,
     pub(crate) delivering: Delivering,
+    pub(crate) deliveries: Arc<Deliveries>,
 }
 
 /// What one holder has counted in; counts it out when dropped.
@@ -47,10 +52,23 @@ pub(crate) struct Share {
 
 impl Budget {
     pub(crate) fn new(bytes_max: usize) -> Self {
+        Self::within(bytes_max, &memory::PROCESS)
+    }
+
+    fn within(bytes_max: usize, memory: &'static memory::Budget) -> Self {
+        let passed = Arc::new(Notify::new());
+        let weak = Arc::downgrade(&passed);
+        memory.follow(move || {
+            weak.upgrade()
+                .inspect(|passed| passed.notify_one())
+                .is_some()
+        });
         Self {
             used: AtomicUsize::new(0),
             bytes_max: AtomicUsize::new(bytes_max),
-            passed: Notify::new(),
+            passed,
+            memory,
+            deliveries: Deliveries::new(bytes_max, memory),
             delivering: Delivering::default(),
         }
     }
@@ -61,7 +79,7 @@ impl Budget {
         }
         let before = self.used.fetch_add(bytes, Ordering::Relaxed);
         let passes = |mark: usize| before < mark && before + bytes >= mark;
-        if passes(self.tight_at()) || passes(self.bytes_max()) {
+        if passes(self.tight_at()) || passes(self.short_at()) {
             self.passed.notify_one();
         }
     }
@@ -88,7 +106,7 @@ impl Budget {
         let mark = if was {
             self.relief_at()
         } else {
-            self.bytes_max()
+            self.short_at()
         };
         self.used.load(Ordering::Relaxed) >= mark
     }
@@ -113,11 +131,15 @@ impl Budget {
     }
 
     fn tight_at(&self) -> usize {
-        self.bytes_max() / 5 * 4
+        self.memory.level().cache_bound(self.bytes_max()) / 5 * 4
+    }
+
+    fn short_at(&self) -> usize {
+        self.memory.level().bound(self.bytes_max())
     }
 
     fn relief_at(&self) -> usize {
-        self.bytes_max() / 10 * 9
+        self.short_at() / 10 * 9
     }
 }
 

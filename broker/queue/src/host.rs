@@ -21,6 +21,15 @@ pub(crate) struct Window {
     pub(crate) bytes: u64,
 }
 
+impl Window {
+    pub(crate) fn of_classic(config: &super::Config) -> Self {
+        Self {
+            deliveries: config.consumer_unwritten_max,
+            bytes: config.consumer_unwritten_bytes_max,
+        }
+    }
+}
+
 /// What a request is answered with, once its effects are carried out.
 pub(crate) enum Answer {
     Nothing,

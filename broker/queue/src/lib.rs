@@ -30,6 +30,7 @@ mod budget;
 mod classic;
 mod dead_letter;
 mod deletion;
+mod deliveries;
 mod fence;
 pub mod group_size;
 mod history;
@@ -355,6 +356,14 @@ impl Queues {
     /// This broker is, and not one of the others.
     pub fn is_short_of_memory(&self) -> bool {
         self.links.budget().is_short(true)
+    }
+
+    /// Whether other clients wait for the memory that stalled consumers hold.
+    pub fn needs_memory(&self) -> bool {
+        use broker_runtime::memory::{Level, PROCESS};
+        self.is_short_of_memory()
+            || PROCESS.level() >= Level::Short
+            || self.links.budget().deliveries.is_awaited(host::now_ms())
     }
 
     /// This broker is, also by the space that its shards will need.

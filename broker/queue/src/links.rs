@@ -542,6 +542,7 @@ impl Links {
                 remote.push(session, responses);
             }
         }
+        outbox.allowed.clear();
     }
 
     /// As [`Self::respond`], for what a host on the broker `from` says by itself.

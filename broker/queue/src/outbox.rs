@@ -12,6 +12,8 @@ use super::protocol::{Delivered, QueueId, Refusal, Reply, Response, SessionKey};
 #[derive(Default)]
 pub(crate) struct Outbox {
     by_session: BTreeMap<SessionKey, Vec<Response>>,
+    /// Deliveries on an allowance count here until their sessions count them.
+    pub(crate) allowed: Vec<crate::deliveries::UnderWay>,
 }
 
 impl Outbox {

@@ -12,6 +12,7 @@
 //! that all members change their ways at the same entry.
 
 mod ahead;
+pub(crate) mod allowance;
 mod annotations;
 pub(crate) mod arriving;
 mod batch;
@@ -110,6 +111,8 @@ pub(crate) struct Shard {
     /// Queues whose machines this entry has changed.
     touched: BTreeSet<QueueId>,
     deadlines: Deadlines,
+    /// The size of the message that waits for an allowance, by queue. It follows from the state.
+    held_back: BTreeMap<QueueId, u64>,
     /// Of messages that were acknowledged since the last entry.
     spent: TimeInQueue,
     memory: Share,
@@ -142,6 +145,8 @@ struct State {
     level: i16,
     /// See [`hold`].
     is_held: bool,
+    /// See [`allowance`].
+    allowance: u64,
     letters: Letters,
     annotated: Annotated,
     fences: DeletionFences,
@@ -239,6 +244,7 @@ impl Shard {
             outbox: Outbox::default(),
             touched: BTreeSet::new(),
             deadlines: Deadlines::default(),
+            held_back: BTreeMap::new(),
             spent: TimeInQueue::default(),
         }
     }
@@ -271,6 +277,7 @@ impl Shard {
             Command::Configure { queue, arguments } => self.go_by(queue, Some(arguments), now_ms),
             Command::Buried { positions } => self.bury(positions),
             Command::Reopen { seal } => self.reopen(seal),
+            Command::Allow { bytes } => self.allow(bytes),
             Command::Hold { is_held } => self.hold(is_held, now_ms),
         }
         Ok(Bytes::new())
@@ -313,6 +320,7 @@ impl Shard {
             self.metrics.spent(Kind::Quorum, &mut self.spent);
             self.links.answer(&mut self.outbox);
         }
+        self.publish_held_back(touched.iter().copied());
         self.publish_deadline(&touched);
     }
 
@@ -393,6 +401,7 @@ impl StateMachine for Shard {
         let replies = commands
             .map(|command| self.carry_out(command, entry))
             .collect::<Result<_, _>>()?;
+        self.deliver_held_back(entry.index, entry.now_ms);
         self.send_acknowledged();
         self.resend();
         if let Some(error) = self.lost.take() {
@@ -467,6 +476,7 @@ impl StateMachine for Shard {
         }
         self.state = state;
         self.deadlines = Deadlines::default();
+        self.held_back.clear();
         self.recent_store.clear();
         self.stores.close();
         self.ledger_writers.clear();

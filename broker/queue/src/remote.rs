@@ -77,7 +77,7 @@ struct Inner {
     next_suspicion: AtomicU64,
     turns: Turns,
     to_hosts: Mutex<HashMap<Host, Link>>,
-    to_brokers: Mutex<HashMap<BrokerId, mpsc::UnboundedSender<Push>>>,
+    to_brokers: Mutex<HashMap<BrokerId, mpsc::UnboundedSender<pusher::Charged>>>,
 }
 
 /// The near end of a link.
@@ -236,7 +236,7 @@ impl Remote {
             responses,
         };
         // A pusher ends with the broker only.
-        drop(pusher.send(push));
+        drop(pusher.send(push.charged(self.0.links.budget())));
     }
 
     fn link(&self, host: Host) -> Link {
@@ -398,7 +398,12 @@ impl Handler for Remote {
                 taken.map(|_| Bytes::new()).boxed()
             }
             Ok(Frame::Push(pushes)) => {
+                let is_large = pusher::is_large(&pushes);
                 self.deliver(from, pushes);
+                let deliveries = self.0.links.budget().deliveries.clone();
+                if is_large && deliveries.is_overfull() {
+                    return pusher::hold_reply(deliveries).boxed();
+                }
                 futures::future::ready(Bytes::new()).boxed()
             }
             Ok(Frame::Resync) => {

@@ -101,7 +101,8 @@ impl Local {
         // The watermark of a new leader can lag behind its compacted part.
         let committed = high_watermark.max(gaps.compacted_to);
         // Only an answer with batches lists the epochs.
-        let epoch = || (gaps.epoch_below(source.compacted_to)).or(self.reader.latest_epoch());
+        let epoch =
+            || (gaps.epoch_below(source.compacted_to)).or_else(|| self.reader.latest_epoch());
         self.reader.is_partial_copy()
             && (committed < source.compacted_to || (has_batches && epoch() != Some(source.epoch)))
     }

@@ -42,6 +42,13 @@ impl Floor {
     }
 }
 
+/// The resident memory by `/proc/self/status`, without the pages of files, which the kernel can take back.
+pub(crate) fn anonymous_bytes(status: &str) -> Option<usize> {
+    let (_, rest) = status.split_once("RssAnon:")?;
+    let kib: usize = rest.split_whitespace().next()?.parse().ok()?;
+    kib.checked_mul(1 << 10)
+}
+
 /// Runs once in a process, from its start.
 pub async fn return_free_memory() {
     let mut floor = Floor::default();
@@ -63,12 +70,11 @@ pub async fn return_free_memory() {
 #[allow(unsafe_code)]
 fn usage() -> Option<Usage> {
     let status = std::fs::read_to_string("/proc/self/status").ok()?;
-    let (_, rest) = status.split_once("RssAnon:")?;
-    let resident_kib: i64 = rest.split_whitespace().next()?.parse().ok()?;
+    let resident_bytes = i64::try_from(anonymous_bytes(&status)?).ok()?;
     // SAFETY: may be called at any time from any thread; it only reads the allocator's lists, under their locks.
     let info = unsafe { libc::mallinfo2() };
     Some(Usage {
-        resident_bytes: resident_kib << 10,
+        resident_bytes,
         allocated_bytes: i64::try_from(info.uordblks + info.hblkhd).ok()?,
     })
 }

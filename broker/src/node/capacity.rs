@@ -1,10 +1,11 @@
-//! Refuses the ACLs and contracts that would outgrow a broker's memory. Every broker keeps all of them, and a listing copies them.
+//! Refuses the metadata that would outgrow a broker's memory. Every broker keeps all of it, and a listing copies it.
 
 use std::sync::LazyLock;
 
 use machine::metadata::command::{Command, Refusal};
 use machine::metadata::contract::Contract;
 use machine::metadata::image::Image;
+use machine::metadata::registry;
 use machine::metadata::security::Request;
 
 /// For all ACLs, and again for all contracts.
@@ -14,9 +15,32 @@ static BYTES_MAX: LazyLock<usize> = LazyLock::new(|| broker_config::available::m
 pub(super) fn validator(config: broker_config::Config) -> broker_metadata::Validator {
     Box::new(move |image, command| {
         check(image, command, *BYTES_MAX)?;
+        if let Err(exhausted) =
+            broker_runtime::memory::PROCESS.admit_metadata(std::time::Instant::now())
+            && adds_state(image, command)
+        {
+            return Err(Refusal::InvalidArgument(exhausted.to_string()));
+        }
         broker_config::tiering::Rules::of(&config).check(image, command)?;
         broker_contract::validate(image, command)
     })
+}
+
+/// Whether clients can fill the memory by such commands. A client may always declare an existing queue again.
+fn adds_state(image: &Image, command: &Command) -> bool {
+    match command {
+        Command::DeclareQueue { vhost, name, .. }
+        | Command::DeclareFedQueue { vhost, name, .. } => {
+            let vhost = image.vhosts.get(vhost.as_str());
+            vhost.is_some_and(|vhost| !vhost.queues.contains_key(name.as_str()))
+        }
+        Command::CreateTopic { .. }
+        | Command::CreatePartitions { .. }
+        | Command::Security(Request::CreateAcls(_))
+        | Command::Registry(registry::Request::Register(_)) => true,
+        Command::SetContract { contract, .. } => contract.is_some(),
+        _ => false,
+    }
 }
 
 /// A cluster above the bound keeps what it has.

@@ -40,6 +40,7 @@ use broker_metadata as metadata;
 use broker_net::Room;
 use broker_peer::Mesh;
 use broker_queue::{Events, Queues, Session};
+use broker_runtime::memory;
 use prometheus_client::registry::Registry;
 
 pub use config::Config;
@@ -93,6 +94,16 @@ impl Front {
             replies: Replies::start(mesh, metrics.clone()),
             metrics,
             cluster_name: broker.cluster_id.clone(),
+        }
+    }
+
+    /// The bound on [`Self::uncommitted_bytes`]. It shrinks only when the memory is exhausted, because a transaction cannot be slowed.
+    pub fn uncommitted_bytes_max(&self) -> usize {
+        let one = self.config.transaction_bytes_max;
+        let all = (one + one / 2).max(self.queues.memory_bytes_max() / 2);
+        match memory::PROCESS.level() {
+            level @ memory::Level::Exhausted => level.bound(all),
+            _ => all,
         }
     }
 

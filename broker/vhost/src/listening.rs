@@ -114,7 +114,7 @@ pub fn serve<F: Future<Output = ()> + Send + 'static>(
     run: impl Fn(Accepted) -> F + Clone + Send + Sync + 'static,
 ) -> BoxFuture<'static, ()> {
     Box::pin(async move {
-        let connections = Connections::new(bounds);
+        let connections = Connections::within(bounds, &broker_runtime::memory::PROCESS);
         let pending = front.security.pending_logins(&connections);
         let accepting = listeners.into_iter().map(|(socket, listener)| {
             let (front, stop, pending) = (front.clone(), stop.clone(), pending.clone());

@@ -13,6 +13,9 @@ use super::Front;
 /// Twice this many bytes of unfinished messages never close a connection.
 const UNFINISHED_BYTES_MIN: usize = 16 << 20;
 
+/// A smaller unfinished message never waits for room, so that a large one does not hold it up.
+const SMALL_BYTES: usize = 16 << 10;
+
 /// Bytes that are claimed ahead of what has come.
 const STEP_BYTES: usize = 256 << 10;
 
@@ -40,7 +43,7 @@ impl Pace {
 
     /// May more come?
     pub fn has_room(&self) -> bool {
-        self.bytes == 0 || self.bytes < self.claim.bytes()
+        self.bytes <= SMALL_BYTES || self.bytes < self.claim.bytes()
     }
 
     /// Waits for room to go on. Cancel-safe.
@@ -99,10 +102,12 @@ impl Pace {
         if !has_output {
             self.unread.rest();
         } else {
-            self.unread.since(now);
-            deadline = Some(look_again);
+            // Counted from the last progress, or each heartbeat of a client that does not read would put it off.
+            let (since, period) = (self.unread.since(now), front.config.full_stall);
+            let periods = (now - since).as_millis() / period.as_millis().max(1) + 1;
+            deadline = Some(since + period * u32::try_from(periods).unwrap_or(u32::MAX));
         }
-        if self.bytes == 0 || !listens {
+        if self.bytes == 0 || !(listens || self.claim.lacks_memory()) {
             self.progress.rest();
             return deadline;
         }
@@ -112,21 +117,25 @@ impl Pace {
             front.config.contents_stall
         };
         let due = self.progress.since(now) + patience;
-        Some(due.min(look_again))
+        Some(due.min(deadline.unwrap_or(look_again)))
     }
 
     /// Why the client is given up, if it is.
     pub fn too_slow(&self, front: &Front) -> Option<io::Error> {
         let now = Instant::now();
         let config = &front.config;
-        let late = |text| Some(io::Error::new(io::ErrorKind::TimedOut, text));
+        let late = |text: &str| Some(io::Error::new(io::ErrorKind::TimedOut, text));
         let contents = &self.progress;
+        if self.claim.lacks_memory() && contents.is_late(now, config.full_stall) {
+            let cause = broker_runtime::memory::PROCESS.exhausted();
+            return Some(io::Error::new(io::ErrorKind::OutOfMemory, cause));
+        }
         if contents.is_late(now, config.contents_stall)
             || (contents.is_late(now, config.full_stall) && front.contents.is_full())
         {
             return late("the client stopped in the middle of a message");
         }
-        if self.unread.is_late(now, config.full_stall) && front.queues.is_short_of_memory() {
+        if self.unread.is_late(now, config.full_stall) && front.queues.needs_memory() {
             return late("the client does not take what is sent to it, and memory is short");
         }
         None

@@ -67,6 +67,7 @@ impl Fixture {
         let options = FetchOptions {
             ranges: Some(&budget),
             buffers: None,
+            admits: None,
         };
         let reader = self.log.reader();
         reader.fetch(Offset(from), Offset(limit), bytes_max, options)

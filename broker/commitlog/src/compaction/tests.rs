@@ -519,7 +519,7 @@ fn crash_leaves_all_of_the_old_or_all_of_the_new() {
         install::commit(dir.path()).unwrap();
         let from = dir.path().join("compacted");
         let new: Vec<_> = names(&from).into_iter().filter(|n| n != "gone").collect();
-        assert_eq!(new.len(), 4, "{new:?}");
+        assert_eq!(new.len(), 5, "{new:?}");
         // In the order in which they are: the log, then its indexes.
         for name in ["log", "index", "timeindex"].iter().take(moved) {
             let name = format!("{:020}.{name}", 0);
@@ -529,6 +529,7 @@ fn crash_leaves_all_of_the_old_or_all_of_the_new() {
         assert_eq!(offsets(&mut log), [1, 2, 3], "{moved} moved");
         assert!(!from.exists());
         assert_eq!(Purged::load(dir.path()), Some(Purged::default()));
+        assert!(log.compacted_to() > Offset(0));
         assert_eq!(log.end_offset(), Offset(4));
     }
 }

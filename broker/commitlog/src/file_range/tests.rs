@@ -42,6 +42,7 @@ fn with(budget: &Arc<RangeBudget>) -> FetchOptions<'_> {
     FetchOptions {
         ranges: Some(budget),
         buffers: Some(&BUFFERS),
+        admits: None,
     }
 }
 

@@ -24,6 +24,7 @@ pub(super) struct Chunks<'a> {
     /// Set if the bytes are only checked and not kept. They are then read from this file.
     pub checked_in: Option<&'a File>,
     pub buffers: Option<&'a Arc<Buffers>>,
+    pub admits: Option<&'a dyn Fn(usize) -> bool>,
     /// The last chunk was read past the page cache.
     pub is_cold: bool,
 }

@@ -26,11 +26,13 @@ pub struct Fetched {
 }
 
 /// What [`super::Reader::fetch`] may use.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Default)]
 pub struct FetchOptions<'a> {
     /// With it, large runs of batches that are not in the log's own cache are checked and left in the page cache.
     pub ranges: Option<&'a Arc<RangeBudget>>,
     pub buffers: Option<&'a Arc<Buffers>>,
+    /// Is asked before a batch is read that exceeds the bytes that were asked for. The read ends before a refused batch.
+    pub admits: Option<&'a dyn Fn(usize) -> bool>,
 }
 
 impl From<Vec<Bytes>> for Fetched {
@@ -96,6 +98,7 @@ impl Fetched {
                 segment: &segment,
                 checked_in: opened.as_ref().map(|opened| &*opened.file),
                 buffers: options.buffers,
+                admits: options.admits,
                 is_cold: false,
             };
             let read = match Run::read(shared, &mut chunks, range) {

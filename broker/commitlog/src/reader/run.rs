@@ -98,6 +98,14 @@ impl Run {
                         found.is_full = (at - start).saturating_add(needed) > range.bytes_max;
                         break None;
                     }
+                    if chunks.admits.is_some_and(|admits| !admits(needed)) {
+                        found = Found {
+                            first: Some(0),
+                            is_full: true,
+                            ..found
+                        };
+                        return Ok(found.run(&Bytes::new(), position));
+                    }
                     // Still looking for the first batch: go on from here, with all of it.
                     position = here;
                     at = 0;

@@ -69,7 +69,7 @@ impl Transaction {
         let charge =
             (self.charge).get_or_insert_with(|| MemoryCharge::of(&front.uncommitted_bytes));
         charge.add(size_of::<Routed>() + publish.message.memory_bytes());
-        let max = (max + max / 2).max(front.queues.memory_bytes_max() / 2);
+        let max = front.uncommitted_bytes_max();
         if charge.total() > max {
             return Err(Error::BrokerFull { max });
         }

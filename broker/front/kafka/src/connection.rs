@@ -92,6 +92,9 @@ pub(super) async fn serve(stream: TcpStream, origin: Origin, front: Arc<Front>) 
     };
     match ended {
         Ok(()) => tracing::trace!(%peer, "connection closed by the client"),
+        Err(Closed::Frame(FrameError::Memory(reason))) => {
+            tracing::warn!(%peer, %reason, "a large request is refused");
+        }
         Err(reason) => tracing::debug!(%peer, %reason, "connection closed"),
     }
 }

@@ -54,6 +54,16 @@ pub(crate) struct Client {
     pub(crate) takes_files: bool,
 }
 
+impl Client {
+    /// Waits until other requests need the memory of this one. The client of a small one would only send it again at once.
+    pub(crate) async fn is_in_the_way(&self, front: &Front) {
+        if self.request_bytes <= crate::limits::SMALL_REQUEST_BYTES {
+            std::future::pending::<()>().await;
+        }
+        front.requests.filled().await;
+    }
+}
+
 /// What a handler gets beside the request.
 pub(crate) struct Call {
     pub(crate) front: Arc<Front>,

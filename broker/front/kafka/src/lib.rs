@@ -141,12 +141,13 @@ impl Front {
             mesh.clone(),
         );
         let replies = Room::new(limits.reply_bytes_max);
-        let connections = Connections::new(limits.connections.clone());
+        let connections =
+            Connections::within(limits.connections.clone(), &broker_runtime::memory::PROCESS);
         Arc::new(Self {
             transactions,
             requests: Room::new(limits.inflight_bytes_max),
             replies,
-            members: Room::new(limits.group_bytes_max),
+            members: Room::fixed(limits.group_bytes_max),
             clients: clients::Clients::default(),
             pending_logins: security.pending_logins(&connections),
             connections,
@@ -155,7 +156,7 @@ impl Front {
             forwarder: forwarding::Forwarder::start(mesh),
             mirrors: OnceLock::new(),
             fetch_sessions: fetch::Sessions::new(limits.fetch_sessions_max),
-            reads: ClientReads::new(limits.read_bytes_max()),
+            reads: ClientReads::new(limits.read_bytes_max(), limits.reply_bytes_max),
             sendfile_bytes: Counter::default(),
             ignored_keys: configs::IgnoredKeys::default(),
             client_instances: parking_lot::Mutex::default(),

@@ -6,6 +6,9 @@ use std::time::Duration;
 use broker_config::Config;
 use broker_net::Bounds;
 
+/// A request of this size does not wait for memory, and does not give way to one that waits.
+pub(crate) const SMALL_REQUEST_BYTES: usize = 16 << 10;
+
 const SENDFILE: &str = "millrace.kafka.sendfile";
 
 #[derive(Clone, Debug, PartialEq)]

@@ -10,6 +10,7 @@ use axum::extract::{FromRequest, Request};
 use axum::http::StatusCode;
 use broker_net::Claim;
 use broker_queue_store::values::json;
+use broker_runtime::memory::{self, Reservation};
 use machine::value::Table;
 use serde_json::{Map, Value, json};
 use tokio::time::timeout;
@@ -209,6 +210,22 @@ pub(super) async fn make_room(room: &mut Claim, bytes: usize, weight: usize) {
     room.set(bytes);
     room.admit().await;
     room.set(weight);
+}
+
+/// Reserves the memory for parsing a large text.
+///
+/// # Errors
+/// 503 if the broker has too little.
+pub(super) fn reserve(weight: usize) -> Result<Option<Reservation<'static>>, Failure> {
+    if weight < memory::LARGE_BYTES {
+        return Ok(None);
+    }
+    let budget = &memory::PROCESS;
+    let reservation = budget
+        .try_reserve(weight)
+        .or_else(|| budget.try_reserve_late(weight));
+    let refusal = || Failure::unavailable(budget.exhausted().to_string());
+    reservation.map(Some).ok_or_else(refusal)
 }
 
 pub(super) fn too_large(reason: String) -> Failure {

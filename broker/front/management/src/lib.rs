@@ -189,7 +189,7 @@ impl Api {
             front,
             survey,
             ports: Arc::default(),
-            bodies: Room::new(body::ROOM_BYTES),
+            bodies: Room::fixed(body::ROOM_BYTES),
             console: Router::new(),
             shovels: None,
         }

@@ -108,7 +108,7 @@ impl Transactions {
     fn grow(&mut self, front: &Front, id: &[u8], bytes: usize) -> Result<&mut Transaction, Error> {
         let index = self.find(id)?;
         let max = front.config.transaction_bytes_max;
-        let total_max = (max + max / 2).max(front.queues.memory_bytes_max() / 2);
+        let total_max = front.uncommitted_bytes_max();
         let refusal = |of, max| {
             let text = format!(
                 "the open transactions of this {of} hold more than {max} bytes; commit smaller ones"

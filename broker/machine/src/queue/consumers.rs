@@ -46,9 +46,9 @@ pub(super) struct Consumer {
     pub(super) taken: Ring<Taken>,
     pub(super) unwritten: u32,
     /// Sizes of those, in order, where a window in bytes is set beside one in deliveries.
-    unwritten_sizes: VecDeque<u32>,
+    pub(super) unwritten_sizes: VecDeque<u32>,
     /// What the window in bytes counts, where there is one.
-    window_used: u64,
+    pub(super) window_used: u64,
     waiting: bool,
     /// A consumer of the classic queue that has yet to attach to the converted one. It keeps its place, and gets nothing.
     pub(super) is_awaited: bool,
@@ -288,12 +288,27 @@ impl Consumers {
 
     /// Whose turn it is; taking a message for it is the caller's next step.
     #[inline]
-    pub(super) fn next(&mut self) -> Option<ConsumerKey> {
+    pub(super) fn next(&self) -> Option<ConsumerKey> {
         if self.is_paused {
             return None;
         }
         let mut turns = self.waiting.values();
         turns.find_map(|turn| turn.front().copied())
+    }
+
+    /// See [`super::allowance`].
+    #[inline]
+    pub(super) fn needs_allowance(&self, key: ConsumerKey, size: u32) -> bool {
+        self.by_key.get(&key).is_some_and(|consumer| {
+            // A session reports its writes late, but a settled delivery was written.
+            let unwritten = if consumer.taken.is_empty() {
+                0
+            } else {
+                consumer.window_used
+            };
+            consumer.attach.window_bytes > 0
+                && unwritten + u64::from(size) > super::allowance::FREE_BYTES
+        })
     }
 
     /// `key` now holds `taken`. A key that is not attached becomes one that only holds.

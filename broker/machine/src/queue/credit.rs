@@ -110,7 +110,6 @@ impl Machine {
         epoch: u32,
         effects: &mut Vec<Effect>,
     ) -> Result<(), ExclusiveInUse> {
-        self.consumers.restore_window(attach.key, attach.window);
         let mut consumer = Consumer::new(attach);
         consumer.account = Some(Account::new(credit, epoch));
         self.admit(now_ms, consumer, effects)

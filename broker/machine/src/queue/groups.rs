@@ -160,10 +160,16 @@ impl Groups {
 }
 
 impl Machine {
-    /// The next message that may be delivered.
+    /// The next message that may be delivered. `None` also at a message that `may_go` refuses.
     #[inline]
-    pub(super) fn pop_ready(&mut self) -> Option<Message> {
+    pub(super) fn pop_ready(
+        &mut self,
+        may_go: impl Fn(&super::Consumers, &Message) -> bool,
+    ) -> Option<Message> {
         for _ in 0..LOOKED_AT_MAX {
+            if !may_go(&self.consumers, self.ready.head()?) {
+                return None;
+            }
             let message = self.ready.pop()?;
             if message.group == 0 {
                 return Some(message);

@@ -109,6 +109,12 @@ impl Ready {
         popped.inspect(|message| self.count_out(message))
     }
 
+    /// What [`Self::pop`] would give.
+    #[inline]
+    pub(super) fn head(&self) -> Option<&Message> {
+        self.heads().next()
+    }
+
     /// The messages and bytes that came back to a quorum queue.
     pub(super) fn front_volume(&self) -> (u64, u64) {
         self.front.volume()

@@ -14,6 +14,7 @@
 //! In [`Version::Packed`] `u8 3, varint m, varint size, bytes` stands for m of the n ready messages (`backlog::block`).
 //! Bit 2 of a consumer's flags says that a converted queue awaits it. With such a consumer, `i64 until` follows the consumers.
 //! Bit 3 says that it has link credit, which follows its timeout: `count, serial, limit, u8 ask, epoch, u8 asking` (level 10).
+//! Bit 4 says that a quorum queue's consumer has a window in bytes, which follows that: `bytes, used, n, n x size` (level 11).
 //! Numbers are LEB128 varints; times zig-zag.
 
 use std::collections::VecDeque;
@@ -81,7 +82,15 @@ impl Machine {
         put(out, orders.len() as u64);
         for (consumer, active) in self.consumers.iter() {
             let order = orders.partition_point(|order| *order < consumer.order);
-            put_consumer(out, version, consumer, active, order as u64 + 1);
+            let has_window =
+                self.config.kind == super::Kind::Quorum && consumer.attach.window_bytes > 0;
+            put_consumer(
+                out,
+                version,
+                (consumer, has_window),
+                active,
+                order as u64 + 1,
+            );
         }
         if self.consumers.awaits_any() {
             put_signed(out, self.consumers.awaited_until_ms);
@@ -281,20 +290,28 @@ fn take_message(version: Version, bytes: &mut &[u8]) -> Result<Message, Corrupt>
 fn put_consumer(
     out: &mut Vec<u8>,
     version: Version,
-    consumer: &Consumer,
+    (consumer, has_window): (&Consumer, bool),
     active: bool,
     order: u64,
 ) {
     put_key(out, consumer.attach.key);
     let timeout_ms = consumer.attach.timeout_ms;
     let flags = u8::from(consumer.attach.exclusive) | (u8::from(timeout_ms.is_some()) << 1);
-    let flags = flags | (u8::from(consumer.account.is_some()) << 3);
+    let flags = flags | (u8::from(consumer.account.is_some()) << 3) | (u8::from(has_window) << 4);
     out.push(flags | (u8::from(consumer.is_awaited) << 2));
     if let Some(timeout_ms) = timeout_ms {
         put(out, timeout_ms);
     }
     if let Some(account) = &consumer.account {
         put_account(out, account);
+    }
+    if has_window {
+        put(out, consumer.attach.window_bytes);
+        put(out, consumer.window_used);
+        put(out, consumer.unwritten_sizes.len() as u64);
+        for size in &consumer.unwritten_sizes {
+            put(out, u64::from(*size));
+        }
     }
     put(out, u64::from(consumer.attach.prefetch));
     put(out, u64::from(consumer.attach.window));
@@ -328,18 +345,26 @@ fn take_consumer(version: Version, bytes: &mut &[u8]) -> Result<(Consumer, bool)
         0 => None,
         _ => Some(take_account(bytes)?),
     };
+    // For classic queues see `Machine::set_windows`.
+    let (mut window_bytes, mut window_used, mut unwritten_sizes) = (0, 0, VecDeque::new());
+    if flags & 16 != 0 {
+        (window_bytes, window_used) = (take(bytes)?, take(bytes)?);
+        for _ in 0..take(bytes)? {
+            unwritten_sizes.push_back(take_u32(bytes)?);
+        }
+    }
     let mut consumer = Consumer::new(Attach {
         key,
         exclusive: flags & 1 != 0,
         prefetch: take_u32(bytes)?,
         window: take_u32(bytes)?,
-        // Of classic queues only, see `Machine::set_windows`.
-        window_bytes: 0,
+        window_bytes,
         priority: i32::try_from(take_signed(bytes)?).map_err(|_| Corrupt)?,
         timeout_ms,
     });
     consumer.is_awaited = flags & 4 != 0;
     consumer.account = account;
+    (consumer.window_used, consumer.unwritten_sizes) = (window_used, unwritten_sizes);
     consumer.state = match byte(bytes)? {
         0 => State::Consuming,
         1 => State::Draining,

@@ -60,3 +60,24 @@ fn drops_are_no_progress() {
     progress.rest();
     assert!(!progress.is_late(at(60), patience));
 }
+
+#[tokio::test(start_paused = true)]
+async fn the_bound_follows_the_memory_and_a_large_holder_waits_for_it() {
+    static MEMORY: super::memory::Budget = super::memory::Budget::new(1_600);
+    let room = Room::within(32 << 20, &MEMORY);
+    let (mut large, mut next) = (room.claim(), room.claim());
+    large.set(8 << 20);
+    let mut filled = Box::pin(room.filled());
+    assert!(filled.as_mut().now_or_never().is_none());
+    MEMORY.record(1_100, 0);
+    assert!(filled.now_or_never().is_some());
+    assert!(large.try_admit() && !next.try_admit());
+    MEMORY.record(1_300, 0);
+    assert!(large.lacks_memory() && !large.try_admit());
+    let mut waiting = Box::pin(next.admit());
+    assert!(waiting.as_mut().now_or_never().is_none());
+    MEMORY.record(1_100, 0);
+    large.admit().await;
+    MEMORY.record(0, 0);
+    waiting.await;
+}

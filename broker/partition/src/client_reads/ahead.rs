@@ -167,9 +167,11 @@ impl Slot {
         let options = FetchOptions {
             ranges: None,
             buffers: Some(buffers),
+            admits: Some(&|bytes| bytes <= bytes_max),
         };
         let read = || {
             let fetched = reader.fetch(from, limit, bytes_max, options).ok();
+            let fetched = fetched.filter(|fetched| !fetched.batches.is_empty());
             fetched.filter(|fetched| size_bytes(&fetched.batches) <= bytes_max)
         };
         self.fetched.get_or_init(read).as_ref()

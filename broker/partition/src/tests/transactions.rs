@@ -210,7 +210,7 @@ async fn compaction_drops_aborted_records_and_later_their_markers_but_stops_at_a
 #[tokio::test(flavor = "multi_thread")]
 async fn file_ranges_come_with_their_aborted_transactions_and_never_show_a_held_record() {
     let (cluster, partition, handle) = lone(forgetful(), &[]).await;
-    let reads = ClientReads::new(1 << 20);
+    let reads = ClientReads::new(1 << 20, 1 << 20);
     let read = |limit| reads.read(&handle, from(0, limit), true).unwrap();
     let large = "x".repeat(100_000);
     let mut writer = Writer::new(7);

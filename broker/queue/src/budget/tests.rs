@@ -40,3 +40,22 @@ fn a_watcher_hears_of_every_mark_that_is_passed() {
         assert_eq!(budget.passed().now_or_never().is_some(), heard, "{bytes}");
     }
 }
+
+#[test]
+fn caches_give_way_to_the_rest_of_the_broker_before_publishers_wait() {
+    static MEMORY: super::memory::Budget = super::memory::Budget::new(1_600);
+    let budget = Arc::new(Budget::within(1_000, &MEMORY));
+    let mut share = Share::of(&budget);
+    share.set(300);
+    for (used, is_tight, is_short) in [(900, true, false), (1_100, true, true), (0, false, false)] {
+        MEMORY.record(used, 0);
+        assert!(budget.passed().now_or_never().is_some());
+        assert_eq!(
+            (budget.is_tight(), budget.is_short(false)),
+            (is_tight, is_short)
+        );
+    }
+    MEMORY.record(1_600, 0);
+    share.set(50);
+    assert!(!budget.is_short(true), "small publishers go on");
+}

@@ -33,6 +33,7 @@ use super::Context;
 use super::outage::Outage;
 use crate::browse::page;
 use crate::budget::Share;
+use crate::deliveries::RETRY_MS;
 use crate::fence::{self, DeletionFence};
 use crate::host::{self, Answer, Window};
 use crate::metrics::Labels;
@@ -81,6 +82,8 @@ pub(super) struct Hosted {
     fences: Vec<DeletionFence>,
     /// The next check for disk space to give back.
     reclaim_at_ms: i64,
+    /// Since when a delivery waits for memory.
+    held_back_since_ms: i64,
     /// What the driver has set a timer for.
     pub(super) timer: i64,
 }
@@ -123,10 +126,7 @@ impl Hosted {
             outage: None,
             unreadable: None,
             salvaged: None,
-            window: Window {
-                deliveries: bounds.consumer_unwritten_max,
-                bytes: bounds.consumer_unwritten_bytes_max,
-            },
+            window: Window::of_classic(bounds),
             effects: Vec::new(),
             pending: VecDeque::new(),
             letters: None,
@@ -136,6 +136,7 @@ impl Hosted {
             suspects: BTreeMap::new(),
             fences: Vec::new(),
             reclaim_at_ms: NEVER,
+            held_back_since_ms: NEVER,
             timer: NEVER,
         }
     }
@@ -378,8 +379,11 @@ impl Hosted {
             .open_shared()
             .next()
             .map(|_| (now_ms / period_ms + 1) * period_ms);
+        let is_held_back = runs && self.machine.held_back_bytes().is_some();
+        let ask_again = is_held_back.then(|| (now_ms / RETRY_MS + 1) * RETRY_MS);
         deadline
             .unwrap_or(NEVER)
+            .min(ask_again.unwrap_or(NEVER))
             .min(retry)
             .min(self.reclaim_timer())
             .min(look.unwrap_or(NEVER))

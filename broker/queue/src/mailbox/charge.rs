@@ -6,6 +6,7 @@ use std::sync::{Arc, Weak};
 use parking_lot::Mutex;
 
 use crate::budget::{Budget, Share};
+use crate::deliveries::UnderWay;
 use crate::pack::large::Identity;
 use crate::pack::{Packed, kept_bytes};
 
@@ -16,7 +17,7 @@ pub(crate) struct Delivering(Mutex<BTreeMap<usize, Weak<Large>>>);
 /// Counts the deliveries of one response in the budget until it is dropped.
 #[derive(Debug)]
 pub(crate) struct Charge {
-    _small: Share,
+    _small: (Share, UnderWay),
     _large: Vec<Arc<Large>>,
     bytes: usize,
 }
@@ -25,12 +26,12 @@ pub(crate) struct Charge {
 struct Large {
     budget: Arc<Budget>,
     identity: Identity,
-    _share: Share,
+    _share: (Share, UnderWay),
 }
 
 impl Charge {
     /// `kept` is the [`kept_bytes`] of `messages`.
-    pub(super) fn of<'a>(
+    pub(crate) fn of<'a>(
         budget: &Arc<Budget>,
         messages: impl Iterator<Item = &'a Packed> + Clone,
         mut kept: usize,
@@ -48,7 +49,7 @@ impl Charge {
         let mut small = Share::of(budget);
         small.set(kept);
         Self {
-            _small: small,
+            _small: (small, budget.deliveries.count(kept)),
             _large: large,
             bytes: kept + large_bytes,
         }
@@ -70,7 +71,7 @@ impl Large {
             let large = Arc::new(Self {
                 budget: budget.clone(),
                 identity,
-                _share: share,
+                _share: (share, budget.deliveries.count(bytes)),
             });
             *known = Arc::downgrade(&large);
             large

@@ -8,7 +8,7 @@ use machine::queue::{Effect, Enqueued, Got};
 use super::command::{self, Batches, Origin};
 use super::{HELD_LETTERS_LEVEL, LEVEL_4, Last, Shard, letters};
 use crate::browse::page;
-use crate::host::{self, Answer, UNLIMITED_PREFETCH, Window};
+use crate::host::{self, Answer, UNLIMITED_PREFETCH};
 use crate::outbox::Outbox;
 use crate::pack::Packed;
 use crate::protocol::{
@@ -217,12 +217,13 @@ impl Shard {
             let consumer = host::key_of(session, *consumer);
             self.annotate(id, consumer, *position, &modification.annotations);
         }
+        let window = self.window();
         let Some(hosted) = self.state.queues.get_mut(&id) else {
             return Answer::Nothing;
         };
         hosted.counts.settled(op);
         let machine = &mut hosted.machine;
-        let mut answer = host::apply(machine, session, op, Window::default(), now_ms, effects);
+        let mut answer = host::apply(machine, session, op, window, now_ms, effects);
         if let Answer::Called(_, Reply::Stats(stats)) = &mut answer
             && self.state.level >= HELD_LETTERS_LEVEL
         {

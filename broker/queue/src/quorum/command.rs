@@ -117,6 +117,10 @@ pub(crate) enum Command {
     Reopen {
         seal: Uuid,
     },
+    /// The leader has memory for so many bytes of backlogs. Of level 11.
+    Allow {
+        bytes: u64,
+    },
 }
 
 const BATCH: u8 = 1;
@@ -138,6 +142,7 @@ const ARRIVE: u8 = 16;
 const HOLD: u8 = 17;
 const SKIP: u8 = 18;
 const REOPEN: u8 = 19;
+const ALLOW: u8 = 20;
 
 impl Command {
     pub(crate) fn encode(&self) -> Bytes {
@@ -170,6 +175,10 @@ impl Command {
                 arrive.put(&mut out);
             }
             Self::Hold { is_held } => out.put_slice(&[HOLD, u8::from(*is_held)]),
+            Self::Allow { bytes } => {
+                out.put_u8(ALLOW);
+                codec::put_uint(&mut out, *bytes);
+            }
             Self::Reopen { seal } => {
                 out.put_u8(REOPEN);
                 out.put_u128(seal.as_u128());
@@ -250,6 +259,9 @@ impl Command {
             TICK => Self::Tick,
             HOLD => Self::Hold {
                 is_held: codec::byte(&mut input)? != 0,
+            },
+            ALLOW => Self::Allow {
+                bytes: codec::uint(&mut input)?,
             },
             REOPEN => Self::Reopen {
                 seal: Uuid::from_u128(input.try_get_u128().map_err(|_| Malformed)?),

@@ -24,6 +24,7 @@ use super::command::Command;
 use super::fences::DeletionFences;
 use super::resends::Resends;
 use super::source::Fed;
+use crate::deliveries::RETRY_MS;
 use crate::links::Links;
 use crate::policies::Policies;
 use crate::protocol::QueueId;
@@ -64,6 +65,8 @@ struct Known {
     is_held: bool,
     fences: DeletionFences,
     next_deadline_ms: Option<i64>,
+    /// The largest message that waits for an allowance.
+    wanted_bytes: Option<u64>,
     /// With what they go by.
     declared: BTreeMap<QueueId, Arc<Queue>>,
     /// On the leader, the declared queues that have changed since the keeper compared them with the metadata.
@@ -82,6 +85,13 @@ impl Outlook {
         known.next_deadline_ms = deadline;
         drop(known);
         if changed {
+            self.changed.notify_one();
+        }
+    }
+
+    pub(super) fn set_wanted_bytes(&self, bytes: Option<u64>) {
+        let before = std::mem::replace(&mut self.known.lock().wanted_bytes, bytes);
+        if before.is_none() && bytes.is_some() {
             self.changed.notify_one();
         }
     }
@@ -156,6 +166,7 @@ impl Outlook {
             is_held: known.is_held,
             fences: known.fences.clone(),
             deadline_ms: known.next_deadline_ms,
+            wanted_bytes: known.wanted_bytes,
             settled: std::mem::take(&mut known.settled),
         }
     }
@@ -195,6 +206,7 @@ struct Due {
     is_held: bool,
     fences: DeletionFences,
     deadline_ms: Option<i64>,
+    wanted_bytes: Option<u64>,
     settled: Vec<u64>,
 }
 
@@ -211,8 +223,11 @@ impl Keeper {
         // The image whose queues the shard has.
         let mut compared: Option<Arc<Image>> = None;
         let mut completing = BTreeSet::new();
+        let mut wanted_since_ms = NEVER;
         loop {
             let due = self.outlook.due();
+            let wanted_bytes = due.wanted_bytes.filter(|_| due.leading);
+            let has_allowed = self.allow(wanted_bytes, &mut wanted_since_ms).await;
             let mut carried_out = true;
             if due.leading {
                 let image = images.borrow_and_update().clone();
@@ -258,7 +273,7 @@ impl Keeper {
                     let pause = if has_left { GONE_AGAIN } else { AGAIN };
                     silent.insert(broker, now() + pause);
                 }
-                if ticked {
+                if ticked || has_allowed {
                     continue;
                 }
             } else {
@@ -273,7 +288,10 @@ impl Keeper {
                 now + Duration::from_millis(wait.unsigned_abs())
             });
             let again = (!carried_out).then(|| now + AGAIN);
-            let next = silent.values().copied().chain(deadline).chain(again).min();
+            let ask_again =
+                wanted_bytes.map(|_| now + Duration::from_millis(RETRY_MS.unsigned_abs()));
+            let timers = [deadline, again, ask_again].into_iter().flatten();
+            let next = silent.values().copied().chain(timers).min();
             let next = next.unwrap_or(now + Duration::from_secs(3_600));
             tokio::select! {
                 // Whichever it is, everything is looked at.
@@ -284,6 +302,20 @@ impl Keeper {
                 changed = alive.changed() => if changed.is_err() { return },
             }
         }
+    }
+
+    /// Whether the shard has got an allowance. `since_ms` is when it began to wait for this one.
+    async fn allow(&self, wanted_bytes: Option<u64>, since_ms: &mut i64) -> bool {
+        let now_ms = crate::host::now_ms();
+        *since_ms = wanted_bytes.map_or(NEVER, |_| now_ms.min(*since_ms));
+        let deliveries = &self.links.budget().deliveries;
+        let allowed = wanted_bytes.and_then(|wanted| deliveries.allow(wanted, *since_ms, now_ms));
+        let Some(bytes) = allowed else {
+            return false;
+        };
+        *since_ms = NEVER;
+        let _promised = deliveries.count(usize::try_from(bytes).unwrap_or(0));
+        self.propose(&Command::Allow { bytes }).await
     }
 
     /// Has the shard forget dead letters; it is told of those again that it does not hear of.

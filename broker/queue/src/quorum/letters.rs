@@ -18,7 +18,7 @@ const RESENT_MAX: usize = 1_024;
 pub(super) const LIMITED_LEVEL: i16 = 10;
 
 /// From this level on a dead letter carries the number of its failed deliveries.
-const FAILURES_LEVEL: i16 = 11;
+pub(super) const FAILURES_LEVEL: i16 = 11;
 
 /// By position. Cheap to clone.
 pub(super) type Letters = OrdMap<u64, Letter>;
@@ -31,7 +31,7 @@ pub(super) struct Letter {
     pub(super) died_ms: i64,
     /// Bytes that limits count. 0 for a letter from below [`LIMITED_LEVEL`], where snapshots have no size.
     pub(super) size: u32,
-    /// Deliveries of this queue that failed. No decision depends on it, and snapshots do not have it.
+    /// Deliveries of this queue that failed. 0 for a letter from below [`FAILURES_LEVEL`].
     pub(super) failures: u32,
 }
 
@@ -62,7 +62,11 @@ impl Shard {
             } else {
                 0
             },
-            failures: delivery_count.saturating_add((reason == Reason::Rejected).into()),
+            failures: if self.state.level >= FAILURES_LEVEL {
+                delivery_count.saturating_add((reason == Reason::Rejected).into())
+            } else {
+                0
+            },
         };
         if passes_on && self.leading {
             self.send(position, letter, None);

@@ -5,7 +5,7 @@
 //! that all members know it:
 //!
 //! ```text
-//! u8 3, bytes(next, origins, deleted queues, level, letters, how far topics have come in, if some have,
+//! u8 3, bytes(next, origins, deleted queues, level, from level 11 on the allowance, letters, how far topics have come in, if some have,
 //!             from level 5 on: always that, and what queues retain; bytes(ledgers), if there are any;
 //!             in a held shard: always those, and u8 1;
 //!             with annotations: always those, u8 held, and the annotations;
@@ -239,6 +239,9 @@ fn write_state(state: &State, layout: Layout, to: &mut dyn Write) -> io::Result<
     let mut out = BytesMut::new();
     put_head(&mut out, state);
     out.put_i16(state.level);
+    if state.level >= super::allowance::LEVEL {
+        codec::put_uint(&mut out, state.allowance);
+    }
     codec::put_uint(&mut out, state.letters.len() as u64);
     for (position, letter) in &state.letters {
         codec::put_uint(&mut out, *position);
@@ -247,6 +250,9 @@ fn write_state(state: &State, layout: Layout, to: &mut dyn Write) -> io::Result<
         out.put_i64(letter.died_ms);
         if state.level >= letters::LIMITED_LEVEL {
             out.put_u32(letter.size);
+        }
+        if state.level >= letters::FAILURES_LEVEL {
+            out.put_u32(letter.failures);
         }
     }
     let may_retain = state.level >= retention::LEVEL.0;
@@ -477,6 +483,9 @@ fn parse_head(input: &mut Bytes, has_removed: bool) -> Result<State, Malformed> 
 
 fn parse_letters(input: &mut Bytes, state: &mut State) -> Result<(), Malformed> {
     state.level = input.try_get_i16().map_err(|_| Malformed)?;
+    if state.level >= super::allowance::LEVEL {
+        state.allowance = codec::uint(input)?;
+    }
     for _ in 0..codec::count(input)? {
         let position = codec::uint(input)?;
         let letter = Letter {
@@ -488,7 +497,11 @@ fn parse_letters(input: &mut Bytes, state: &mut State) -> Result<(), Malformed> 
             } else {
                 0
             },
-            failures: 0,
+            failures: if state.level >= letters::FAILURES_LEVEL {
+                input.try_get_u32().map_err(|_| Malformed)?
+            } else {
+                0
+            },
         };
         state.letters.insert(position, letter);
     }

@@ -1,13 +1,18 @@
 //! Responses to the sessions of one other broker.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use broker_peer::{Mesh, Service};
 use broker_runtime::clock::sleep;
+use bytes::Bytes;
 use model::BrokerId;
 use tokio::sync::mpsc;
 
 use super::frame::Frame;
+use crate::budget::Budget;
+use crate::deliveries::Deliveries;
+use crate::mailbox::charge::Charge;
 use crate::protocol::{Delivered, Reply, Response};
 
 /// Pushes of one frame.
@@ -17,15 +22,53 @@ const FRAME_BYTES_MAX: usize = 8 << 20;
 /// Between two tries to tell a peer that something was lost.
 const RETRY: Duration = Duration::from_millis(100);
 
+/// A larger frame slows its sender while this broker is short of memory.
+const SMALL_FRAME_BYTES: usize = 256 << 10;
+/// The reply to such a frame waits for so many times [`RETRY`]. Stalled consumers are disconnected meanwhile.
+const HOLDS_MAX: usize = 50;
+
+/// A push, and the memory of its deliveries.
+pub(super) type Charged = (Push, Option<Charge>);
+
 pub(super) struct Push {
     pub(super) session: u64,
     pub(super) responses: Vec<Response>,
 }
 
-pub(super) async fn run(broker: BrokerId, mesh: Mesh, mut pushes: mpsc::UnboundedReceiver<Push>) {
+impl Push {
+    pub(super) fn charged(self, budget: &Arc<Budget>) -> Charged {
+        let messages = self.responses.iter().flat_map(|response| match response {
+            Response::Deliver { deliveries, .. } => deliveries.as_slice(),
+            _ => &[],
+        });
+        let messages = messages.map(|delivered| &delivered.message);
+        let bytes = push_bytes(&self);
+        let charge = (bytes > 0).then(|| Charge::of(budget, messages, bytes));
+        (self, charge)
+    }
+}
+
+pub(super) fn is_large(pushes: &[Push]) -> bool {
+    pushes.iter().map(push_bytes).sum::<usize>() > SMALL_FRAME_BYTES
+}
+
+/// The sender has one frame under way at a time, so its backlogs wait with this reply.
+pub(super) async fn hold_reply(deliveries: Arc<Deliveries>) -> Bytes {
+    for _ in (0..HOLDS_MAX).take_while(|_| deliveries.is_overfull()) {
+        sleep(RETRY).await;
+    }
+    Bytes::new()
+}
+
+pub(super) async fn run(
+    broker: BrokerId,
+    mesh: Mesh,
+    mut pushes: mpsc::UnboundedReceiver<Charged>,
+) {
     let mut waiting = Vec::new();
     while pushes.recv_many(&mut waiting, PUSHES_MAX).await > 0 {
-        for pushes in frames(std::mem::take(&mut waiting)) {
+        let (taken, _charges): (Vec<_>, Vec<_>) = waiting.drain(..).unzip();
+        for pushes in frames(taken) {
             let frame = Frame::Push(pushes).encode();
             if let Err(error) = mesh.call(broker, Service::Queue, frame).await {
                 tracing::debug!(%broker, %error, "responses to a broker may be lost");

@@ -9,7 +9,7 @@ use model::BrokerId;
 
 use super::ChannelId;
 use super::credit::Link;
-use crate::Config;
+use crate::host::Window;
 use crate::protocol::{Delivered, Op, Resume};
 
 /// Set in the receipts of a consumer whose queue was converted, for the deliveries since then. The front may still have
@@ -53,11 +53,10 @@ pub(super) struct Untold {
 }
 
 impl Untold {
-    /// Whether they are worth waking a host of that config. They are before they fill its window, or it would stay shut.
-    pub(super) fn matter_to(&self, host: &Config) -> bool {
+    /// Whether they are worth waking a host with that window. They are before they fill its window, or it would stay shut.
+    pub(super) fn matter_to(&self, window: Window) -> bool {
         const PARTS: u32 = 4;
-        self.count >= host.consumer_unwritten_max / PARTS
-            || self.bytes >= host.consumer_unwritten_bytes_max / u64::from(PARTS)
+        self.count >= window.deliveries / PARTS || self.bytes >= window.bytes / u64::from(PARTS)
     }
 }
 

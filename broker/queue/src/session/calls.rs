@@ -60,6 +60,12 @@ impl Session {
         self.attach_with(request, None)
     }
 
+    #[cfg(test)]
+    pub(crate) fn assume_attached(&self, consumer: Consumer) {
+        let mut consumers = self.shared.consumers.lock();
+        consumers.get_mut(&consumer.0).map(Attached::accept);
+    }
+
     pub(super) fn attach_with(
         &mut self,
         request: ConsumeRequest,
@@ -191,9 +197,22 @@ impl Session {
         } else {
             0
         };
-        let call = ask();
+        let ask = Arc::new(ask);
+        let first = {
+            let ask = ask.clone();
+            let size_of = |answer: &Result<Reply, TimedOut>| match answer {
+                Ok(Reply::Got(Some((delivered, _)))) => delivered.message.memory_bytes(),
+                _ => 0,
+            };
+            let budget = &broker_runtime::memory::PROCESS;
+            budget.bound_read(
+                crate::deliveries::READ_BYTES_MAX,
+                move || ask().answer(),
+                size_of,
+            )
+        };
         async move {
-            let mut answer = call.answer().await;
+            let mut answer = first.await;
             for _ in 0..repeats {
                 if matches!(answer, Ok(Reply::Unavailable)) {
                     answer = ask().answer().await;

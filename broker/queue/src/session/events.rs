@@ -9,11 +9,12 @@ use machine::metadata::image::Queue;
 
 use super::drains::Drains;
 use super::{Caller, Consumer, Event, Notice, Shared, delivery};
-use crate::host::UNLIMITED_PREFETCH;
+use crate::host::Window;
 use crate::links::{Batch, Host, Links};
 use crate::mailbox::Waiting;
 use crate::mailbox::charge::Charge;
 use crate::protocol::{Delivered, Op, Outcome, QueueId, Refusal, Request, Response};
+use crate::quorum::allowance;
 
 /// The hearing half.
 pub struct Events {
@@ -141,11 +142,8 @@ impl Events {
         untold.bytes += written.bytes;
         let is_due = match self.links.host(&attached.queue) {
             // Only its window is known here.
-            Host::Driver(_) => untold.matter_to(self.links.config()),
-            // Its other consumers are bounded by what they hold.
-            Host::Shard(_) => {
-                attached.resume.credit.is_some() && untold.count >= UNLIMITED_PREFETCH / 4
-            }
+            Host::Driver(_) => untold.matter_to(Window::of_classic(self.links.config())),
+            Host::Shard(_) => untold.matter_to(allowance::WINDOW),
             Host::Broker(_) | Host::Topic(_) => true,
         };
         is_due.then(|| (attached.queue.clone(), std::mem::take(untold).count))

@@ -1,6 +1,7 @@
 //! What a session says that it holds, when a host has to be told.
 #![allow(clippy::unwrap_used, clippy::indexing_slicing)]
 
+mod backlogs;
 mod closed;
 mod credit;
 mod modifying;

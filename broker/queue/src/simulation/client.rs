@@ -383,7 +383,7 @@ impl Connection {
 pub(super) fn body(run: &Run, message: MessageId) -> Bytes {
     let mut body = BytesMut::new();
     body.put_u64(message);
-    body.put_bytes(b'x', run.index(200));
+    body.put_bytes(b'x', run.body_len());
     body.freeze()
 }
 

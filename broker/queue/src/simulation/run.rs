@@ -22,6 +22,8 @@ struct Told {
     /// Everything has been delivered.
     is_over: bool,
     prints: bool,
+    /// A command has room for a message that needs an allowance.
+    has_large_bodies: bool,
     trace: DefaultHasher,
     events: u64,
     counts: BTreeMap<&'static str, u64>,
@@ -36,6 +38,7 @@ impl Run {
             is_rough: true,
             is_over: false,
             prints,
+            has_large_bodies: false,
             trace: DefaultHasher::new(),
             events: 0,
             counts: BTreeMap::new(),
@@ -44,6 +47,17 @@ impl Run {
     }
 
     // === chance ===
+
+    pub(super) fn allow_large_bodies(&self) {
+        self.0.lock().has_large_bodies = true;
+    }
+
+    pub(super) fn body_len(&self) -> usize {
+        match self.index(200) {
+            196.. if self.0.lock().has_large_bodies => 70_000,
+            len => len,
+        }
+    }
 
     /// From 0 to `sides` - 1; 0 where there are none.
     pub(super) fn roll(&self, sides: u64) -> u64 {

@@ -101,6 +101,9 @@ impl World {
             (plan.runs_raft, plan.is_mixed) = (mutation.needs_raft(), mutation.needs_mix());
         }
         run.note(|| format!("{plan:?}"));
+        if plan.command_bytes_max >= 100_000 {
+            run.allow_large_bodies();
+        }
         let delay_max_us = run.one_of(&[1_000, 5_000, 60_000]).unwrap();
         // That mistake shows only if a request is slower than a restart of its sender.
         let slow_per_mille = if mutation == Some(Mutation::AdmitFormerLife) {

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use broker_partition::leaders::{Ends, Gone, Leaders, Run};
+use broker_runtime::memory::PROCESS;
 use futures::future::BoxFuture;
 use futures::stream::{FuturesUnordered, StreamExt as _};
 use model::batch::Record;
@@ -13,6 +14,7 @@ use model::{Offset, TopicId, TopicPartition};
 use super::record::Place;
 use super::start::Start;
 use crate::budget::{Budget, Share};
+use crate::deliveries::READ_BYTES_MAX;
 
 /// What is read ahead over all partitions, but for one batch of each.
 const READ_BYTES: usize = 512 << 10;
@@ -136,7 +138,9 @@ impl Reader {
         let mut from = from;
         self.readings.push(Box::pin(async move {
             loop {
-                let run = leaders.read(place, from, bytes_max).await?;
+                let read = || leaders.read(place, from, bytes_max);
+                let size_of = |run: &Result<Run, Gone>| run.as_ref().map_or(0, Run::bytes);
+                let run = PROCESS.bound_read(READ_BYTES_MAX, read, size_of).await?;
                 let is_overtaken = run.start_offset() > from;
                 if is_overtaken || !run.is_at_end() {
                     return Ok(Part {

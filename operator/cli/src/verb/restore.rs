@@ -131,7 +131,7 @@ pub(crate) async fn run(Args { target, verb }: Args) -> Result<()> {
 
 async fn finish(admin: &Admin, format: Format) -> Result<()> {
     let cluster = admin.finish_restore().await?;
-    let sentence = format!("nothing is held: {}", cluster.message);
+    let sentence = format!("nothing is held any more: {}", cluster.message);
     done(format, &cluster, &sentence)?;
     let source = SourceUse::of(admin, &cluster).await?;
     if let Some(source) = source.filter(|of| !of.is_self_contained) {

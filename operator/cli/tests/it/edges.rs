@@ -49,7 +49,7 @@ const ARROWS: [(&str, &[&str]); 57] = [
         ],
     ),
     ("broker-runtime", &["durable"]),
-    ("broker-net", &[]),
+    ("broker-net", &["broker-runtime"]),
     ("broker-peer", &["broker-net", "model"]),
     (
         "broker-raft",

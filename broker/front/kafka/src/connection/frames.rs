@@ -8,16 +8,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use broker_net::{Claim, Progress, Reader, Room};
+use broker_runtime::memory;
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use kafka_wire::ApiKey;
 use tokio::io::AsyncReadExt;
 
 use tokio::time::{Instant, timeout_at};
 
-use crate::limits::Limits;
+use crate::limits::{Limits, SMALL_REQUEST_BYTES};
 
 /// Room for what is read before the length of a frame is known. Not counted: `max.connections` bounds it.
-const READ_BYTES: usize = 16 << 10;
+const READ_BYTES: usize = SMALL_REQUEST_BYTES;
 const LENGTH_BYTES: usize = 4;
 
 /// Bytes that are claimed ahead of what has come: the larger step while there is plenty of room.
@@ -31,6 +32,8 @@ pub(super) enum FrameError {
     Length(i32),
     #[error("the client stopped in the middle of a request")]
     Stalled,
+    #[error(transparent)]
+    Memory(#[from] memory::Exhausted),
     #[error("socket: {0}")]
     Socket(#[from] io::Error),
 }
@@ -85,7 +88,7 @@ impl Frames {
 
     /// The next frame; `None` when the client has closed. Safe to cancel: what was read is kept.
     ///
-    /// On an idle connection, a request of up to [`READ_BYTES`] that moves no records skips the wait
+    /// On an idle connection, a request of up to [`READ_BYTES`] skips the wait
     /// for memory. Each connection has at most one such request.
     pub(super) async fn next(&mut self, activity: Activity) -> Result<Option<Frame>, FrameError> {
         loop {
@@ -105,8 +108,8 @@ impl Frames {
                 continue;
             }
             if here >= self.claim.bytes() && self.claim.bytes() < whole {
-                if !may_skip || moves_records(&self.buf[LENGTH_BYTES..whole]) {
-                    self.claim.admit().await;
+                if !may_skip {
+                    self.admit().await?;
                 }
                 self.claim.set(whole.min(here + step(here, &self.room)));
                 // That it had to wait is not the client's doing.
@@ -119,6 +122,17 @@ impl Frames {
                 return Ok(None);
             }
         }
+    }
+
+    /// Refuses a large request that has waited for the broker's memory as long as a client may stall.
+    async fn admit(&mut self) -> Result<(), FrameError> {
+        if !self.claim.lacks_memory() {
+            self.claim.admit().await;
+            return Ok(());
+        }
+        let due = self.progress.since(Instant::now()) + self.full_stall;
+        let admitted = timeout_at(due, self.claim.admit()).await;
+        admitted.map_err(|_| memory::PROCESS.exhausted().into())
     }
 
     /// From the next frame on, counts frames in `room` and takes none above `frame_bytes_max`.
@@ -206,16 +220,6 @@ impl Frames {
             _claim: std::mem::replace(&mut self.claim, self.room.claim()),
         }
     }
-}
-
-/// Whether the request moves records. Clients time out on any other request before stalled uploads are
-/// closed: librdkafka waits 10 s for `ApiVersions`.
-///
-/// Fetches must keep waiting. They return at once while memory is exhausted, so their clients would spin.
-fn moves_records(request: &[u8]) -> bool {
-    let has_key = |key: &ApiKey| request.starts_with(&key.code().to_be_bytes());
-    let records = [ApiKey::Produce, ApiKey::Fetch, ApiKey::ShareFetch];
-    records.iter().any(has_key)
 }
 
 /// How much more to claim when `here` bytes of a frame have come.

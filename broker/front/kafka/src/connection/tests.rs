@@ -182,7 +182,7 @@ async fn a_new_client_gets_versions_and_metadata_while_request_memory_is_exhaust
 }
 
 #[tokio::test]
-async fn only_a_small_request_without_records_on_an_idle_connection_skips_the_wait_for_memory() {
+async fn only_a_small_request_on_an_idle_connection_skips_the_wait_for_memory() {
     let server = testing::serve("").await;
     let (room, limits) = (&server.front.requests, server.front.limits.load_full());
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
@@ -191,9 +191,9 @@ async fn only_a_small_request_without_records_on_an_idle_connection_skips_the_wa
         (ApiKey::Heartbeat, 10, Idle, true),
         (ApiKey::Heartbeat, 10, Busy, false),
         (ApiKey::Metadata, 16 << 10, Idle, false),
-        (ApiKey::Produce, 10, Idle, false),
-        (ApiKey::Fetch, 10, Idle, false),
-        (ApiKey::ShareFetch, 10, Idle, false),
+        (ApiKey::Produce, 10, Idle, true),
+        (ApiKey::Produce, 10, Busy, false),
+        (ApiKey::Fetch, 10, Idle, true),
     ] {
         let exhausted = exhaust(room);
         let mut client = TcpStream::connect(address).await.unwrap();

@@ -19,45 +19,42 @@ pub(super) async fn poll(
     watched: Vec<Watched>,
     terms: Terms,
     readers: &Pool,
-    requests: &Room,
+    in_the_way: impl Future<Output = ()>,
     replies: &Arc<Room>,
     stop: &CancellationToken,
 ) -> (Vec<Watched>, Claim) {
     let all = 0..watched.len();
-    let reading = Reading::new(watched);
+    let mut reading = Reading::new(watched);
     let mut claim = replies.claim();
-    tokio::select! {
-        () = claim.admit() => {}
-        () = stop.cancelled() => return (reading.watched, claim),
+    if !claim.try_admit() && !Box::pin(await_room(&mut reading, terms, &mut claim, stop)).await {
+        return (reading.watched, claim);
     }
     let mut reading = reading.advance(all, terms, readers, &mut claim).await;
     let mut enough = reading.is_enough(&terms) || reading.watched.iter().any(Watched::is_urgent);
     if enough || terms.patience.is_zero() || reading.watched.is_empty() {
         return (reading.watched, claim);
     }
-    let mut moved: FuturesUnordered<_> = reading
-        .watched
-        .iter()
-        .enumerate()
-        .filter_map(|(n, watched)| Some(next_move(n, watched.progress()?)))
+    let mut moved: FuturesUnordered<_> = followed(&reading)
+        .map(|(n, progress)| next_move(n, progress))
         .collect();
     let patience = sleep_until(Instant::now() + terms.patience);
-    tokio::pin!(patience);
+    tokio::pin!(patience, in_the_way);
     while !enough {
         let (n, progress) = tokio::select! {
             () = &mut patience => break,
             () = stop.cancelled() => break,
             () = replies.filled(), if reading.total > 0 => break,
             // The bytes of a request count until it is answered: who only waits must not keep others out.
-            () = requests.filled() => break,
+            () = &mut in_the_way => break,
             Some(moved) = moved.next() => moved,
         };
         tokio::select! {
+            biased;
             () = &mut patience => break,
             () = stop.cancelled() => break,
-            // Nor may it keep what it has read while it waits for room to read more.
-            () = replies.filled(), if reading.total > 0 => break,
             () = claim.admit() => {}
+            // Nor may it keep what it has read while it waits for room to read more. The next fetch gets the newest records.
+            () = replies.filled() => break,
         }
         reading = reading.advance(n..n + 1, terms, readers, &mut claim).await;
         let urgent = reading.watched.get(n).is_none_or(Watched::is_urgent);
@@ -67,6 +64,40 @@ pub(super) async fn poll(
         }
     }
     (reading.watched, claim)
+}
+
+/// False if the fetch ends without room. A consumer that is up to date then has a few records from memory, so that a
+/// large unread reply does not hold it up.
+async fn await_room(
+    reading: &mut Reading,
+    terms: Terms,
+    claim: &mut Claim,
+    stop: &CancellationToken,
+) -> bool {
+    let mut moved: FuturesUnordered<_> = followed(reading)
+        .map(|(n, progress)| next_move(n, progress))
+        .collect();
+    let mut range = 0..reading.watched.len();
+    loop {
+        reading.read_newest(range, &terms);
+        if reading.total > 0 {
+            claim.set(reading.total);
+            return false;
+        }
+        let (n, progress) = tokio::select! {
+            biased;
+            () = stop.cancelled() => return false,
+            () = claim.admit() => return true,
+            Some(moved) = moved.next() => moved,
+        };
+        moved.extend(progress.map(|progress| next_move(n, progress)));
+        range = n..n + 1;
+    }
+}
+
+fn followed(reading: &Reading) -> impl Iterator<Item = (usize, watch::Receiver<Progress>)> {
+    let watched = reading.watched.iter().enumerate();
+    watched.filter_map(|(n, watched)| Some((n, watched.progress()?)))
 }
 
 /// Waits until the replica moves; without a receiver afterwards when it was closed.

@@ -11,6 +11,9 @@ use super::watched::{Terms, Watched};
 /// What a fetch may read at least, if it asks for as much, however little room there is for replies.
 const ROOM_MIN_BYTES: usize = 1 << 20;
 
+/// What a fetch may read without room.
+const NEWEST_BYTES_MAX: usize = 64 << 10;
+
 /// Part of the free room that one fetch may read, so that no few of them take all of it.
 const PART_OF_ROOM: usize = 4;
 
@@ -64,6 +67,16 @@ impl Reading {
         }
         claim.set(self.total);
         self
+    }
+
+    /// Reads a few records that are in memory, and no batch that exceeds them.
+    pub(super) fn read_newest(&mut self, range: Range<usize>, terms: &Terms) {
+        let bytes_max = terms.max_bytes.min(NEWEST_BYTES_MAX);
+        for partition in self.watched.get_mut(range).unwrap_or_default() {
+            let room = bytes_max.saturating_sub(self.total);
+            partition.read(terms, room, false, Source::Memory);
+            self.total += partition.bytes();
+        }
     }
 
     /// Reads the partitions of `range` in order; the first that `source` does not have ends it.

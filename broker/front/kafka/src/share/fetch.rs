@@ -60,7 +60,7 @@ async fn fetch(request: Request, call: &Call) -> Result<Answer<Response>, Failed
     };
     let mut polled: Vec<_> = partitions.into_iter().map(begin).collect();
     drop(rights);
-    let claim = poll(front, &member, &settings, &terms, &mut polled).await;
+    let claim = poll(call, &member, &settings, &terms, &mut polled).await;
     let acknowledged = pending.durable().await;
 
     // The request may have waited for longer than a revocation may take.
@@ -171,7 +171,7 @@ async fn enter(
                 tokio::select! {
                     () = tokio::time::sleep(max_wait) => {}
                     () = front.stop.cancelled() => {}
-                    () = front.requests.filled() => {}
+                    () = call.client.is_in_the_way(front) => {}
                 }
             }
             Err(error.into())

@@ -10,7 +10,7 @@ use model::TopicPartition;
 use tokio::time::{Instant, sleep_until};
 
 use super::Failed;
-use crate::Front;
+use crate::dispatch::Call;
 
 /// One fetch takes at most this part of the free room for replies, and may always take `ROOM_MIN_BYTES`.
 const PART_OF_ROOM: usize = 4;
@@ -40,12 +40,13 @@ impl Polled {
 
 /// Waits until records can be locked, a partition fails, or the max_wait ends. The claim is for the batches.
 pub(super) async fn poll(
-    front: &Front,
+    call: &Call,
     member: &Member,
     settings: &Settings,
     terms: &Terms,
     polled: &mut [Polled],
 ) -> Claim {
+    let front = &call.front;
     let mut claim = front.replies.claim();
     let deadline = Instant::now() + terms.max_wait;
     // A partition that failed at once is reported with the others. It does not end the wait unless it is alone.
@@ -85,7 +86,7 @@ pub(super) async fn poll(
             () = front.stop.cancelled() => break,
             () = member.ended.cancelled() => break,
             // The bytes of a request count until it is answered.
-            () = front.requests.filled() => true,
+            () = call.client.is_in_the_way(front) => true,
             _ = changed.next() => false,
         };
     }

@@ -29,6 +29,7 @@ impl FromRequest<Api> for Upload {
         }
         let text = Text::decode(&bytes)?;
         body::make_room(&mut room, bytes.len(), text.weight).await;
+        let _reservation = body::reserve(text.weight)?;
         Ok(Self(Body::holding(text.parse()?.into_fields(), room)))
     }
 }

@@ -118,6 +118,7 @@ fn a_move_that_is_called_off_goes_back_to_the_replicas_before_the_first() {
 fn a_cancel_keeps_an_added_copy_while_the_old_replica_is_away() {
     let (mut cluster, topic) = on(&[0, 3]);
     cluster.image.level = crate::metadata::feature::Level(11);
+    cluster.done(Command::AdoptInSyncDefault { min: 2 });
     cluster.fence(3);
     reassign(&mut cluster, topic, &[1, 2]);
     in_sync(&mut cluster, topic, &[0, 1]);

@@ -43,9 +43,10 @@ impl Consumers {
     }
 
     /// A conversion has taken the window away.
-    pub(in crate::queue) fn restore_window(&mut self, key: ConsumerKey, window: u32) {
-        if let Some(consumer) = self.by_key.get_mut(&key).filter(|c| c.is_awaited) {
-            consumer.attach.window = window;
+    pub(in crate::queue) fn restore_window(&mut self, attach: &super::Attach) {
+        if let Some(consumer) = self.by_key.get_mut(&attach.key).filter(|c| c.is_awaited) {
+            consumer.attach.window = attach.window;
+            consumer.attach.window_bytes = attach.window_bytes;
         }
     }
 

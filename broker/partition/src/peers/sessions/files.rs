@@ -85,6 +85,7 @@ impl Files {
         let options = FetchOptions {
             ranges: Some(&self.means.ranges),
             buffers: Some(&self.means.buffers),
+            admits: None,
         };
         let mut fetched = match from < committed && !was_stale {
             true => reader.fetch(from, committed, bytes_max, options)?,

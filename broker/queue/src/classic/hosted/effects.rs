@@ -1,6 +1,6 @@
 //! What the machine has decided is carried out, in order, and waits where it cannot be.
 
-use machine::queue::{Effect, Outcome};
+use machine::queue::{Effect, NEVER, Outcome};
 
 use super::Hosted;
 use super::letters::{Died, Letters};
@@ -11,6 +11,27 @@ use crate::outbox::Outbox;
 use crate::protocol::{Delivered, Response};
 
 impl Hosted {
+    /// False if no delivery waits for an allowance, or the broker has none.
+    fn deliver_held_back(&mut self, now_ms: i64, context: &Context, outbox: &mut Outbox) -> bool {
+        let wanted = self.machine.held_back_bytes().filter(|_| !self.is_frozen());
+        let Some(wanted) = wanted else {
+            self.held_back_since_ms = NEVER;
+            return false;
+        };
+        self.held_back_since_ms = self.held_back_since_ms.min(now_ms);
+        let deliveries = &context.links.budget().deliveries;
+        let Some(allowance) = deliveries.allow(wanted, self.held_back_since_ms, now_ms) else {
+            return false;
+        };
+        let mut left = allowance;
+        self.machine
+            .deliver_within(now_ms, &mut left, &mut self.effects);
+        let used = usize::try_from(allowance - left).unwrap_or(usize::MAX);
+        outbox.allowed.push(deliveries.count(used));
+        self.held_back_since_ms = NEVER;
+        true
+    }
+
     /// Carries out what the machine has decided, as far as it can be.
     pub(in crate::classic) fn settle_effects(
         &mut self,
@@ -25,6 +46,9 @@ impl Hosted {
                 self.pending = std::mem::replace(&mut self.effects, spare).into();
             }
             let Some(effect) = self.pending.pop_front() else {
+                if self.deliver_held_back(now_ms, context, outbox) {
+                    continue;
+                }
                 return;
             };
             match effect {

@@ -137,21 +137,7 @@ async fn a_cancelled_consumer_keeps_its_delivery_and_gets_no_other() {
 async fn the_home_applies_an_acknowledgement_of_a_silent_broker_within_the_grace() {
     let mut case = Holding::with_grace(HOUR).await;
     // The home cancels its own consumers of the other broker after it has told its drivers of the loss.
-    let mut witness = case.home.client();
-    let home = case.other.mesh.this_broker();
-    // The attach is never awaited, so the witness stays registered although the other broker has no such queue.
-    let _attaching = witness.session.attach(ConsumeRequest {
-        channel: witness.channel,
-        queue: Arc::new(Queue {
-            kind: QueueKind::Classic { home },
-            ..Queue::clone(&case.queue)
-        }),
-        no_ack: false,
-        exclusive: false,
-        prefetch: 1,
-        priority: 0,
-        timeout_ms: None,
-    });
+    let (mut witness, _attaching) = case.witness();
     let _silent = case.home.disconnect_from(&case.other).await;
     witness.hear(|of| !of.cancelled.is_empty()).await;
     let stats = case.near.session.stats(&case.queue).await.unwrap();
@@ -213,6 +199,8 @@ impl Holding {
             priority: 0,
             timeout_ms: None,
         });
+        // The attach is never awaited, so the witness stays registered although the other broker has no such queue.
+        witness.session.assume_attached(attaching.consumer);
         (witness, attaching)
     }
 

@@ -46,7 +46,10 @@ async fn modify(
         message.annotations().unwrap_or_default(),
         message.unpack().headers(),
     );
-    let shown = annotations.iter().map(|(name, encoded)| {
+    let of_consumers = annotations
+        .iter()
+        .filter(|(name, _)| *name != crate::message::FAILURES);
+    let shown = of_consumers.map(|(name, encoded)| {
         let text = String::from_utf8(encoded.to_vec()).unwrap();
         assert_eq!(headers[name], Value::String(text.clone()));
         format!("{name}={text:.3}")

@@ -98,7 +98,7 @@ fn describe(contents: &Contents, keys: &BTreeMap<String, String>) -> Result<()> 
     section(&table)?;
     let lines = keys.iter().map(|(key, value)| format!("  {key}={value}\n"));
     print(&format!(
-        "\nStart a new cluster with these keys:\n{}\nOr add this to the spec of a new BrokerCluster, with the store's secretName:\n{}",
+        "\nStart a new cluster with these keys:\n{}\nOr add this to the spec of a new BrokerCluster, with the store's secretName, and its caSecretName if it has one:\n{}",
         String::from_iter(lines),
         manifest(keys)
     ))
