@@ -15,6 +15,8 @@ const TRIMMED_BYTES: usize = 8 << 20;
 const OBJECT_BYTES: usize = 700;
 /// Of the other parsed values, for each byte of their text.
 const VALUE_BYTES: usize = 16;
+/// The most that the largest payload takes. Empty objects and braces in strings make the estimate higher.
+const PARSED_BYTES_MAX: usize = 128 << 20;
 
 static PAYLOADS: Budget = Budget::new(schema::JSON_BYTES_MAX);
 static SLOW_PAYLOADS: Budget = Budget::new(schema::JSON_BYTES_MAX);
@@ -42,7 +44,8 @@ pub(crate) fn checking_json<T>(payload: &[u8], pace: &Pace, check: impl FnOnce()
     } else {
         0
     };
-    let _reservation = is_bounded.then(|| reserve(objects_bytes + payload.len() * VALUE_BYTES));
+    let _reservation = is_bounded
+        .then(|| reserve((objects_bytes + payload.len() * VALUE_BYTES).min(PARSED_BYTES_MAX)));
     let checked = pace.run(payload.len(), check);
     return_freed_memory(objects_bytes);
     checked

@@ -829,8 +829,11 @@ impl Machine {
             let Some(consumer) = self.consumers.next() else {
                 break;
             };
+            // The limit must not drop a message that a consumer would take.
+            let is_over_limit = is_limited && self.is_over_limit();
             let may_go = |consumers: &Consumers, next: &Message| {
                 u64::from(next.size) <= *allowance
+                    || is_over_limit
                     || (Some(next.position) == arriving
                         && (is_limited || allowance::cannot_wait(next)))
                     || !consumers.needs_allowance(consumer, next.size)
@@ -849,10 +852,7 @@ impl Machine {
             self.hold(now_ms, consumer, message);
         }
         self.expire(now_ms, effects);
-        // Messages that came back are not dropped for the length limit while a consumer would take them.
-        if arriving.is_some() || self.held_back_bytes().is_none() {
-            self.trim(effects);
-        }
+        self.trim(effects);
         if self.consumers.has_askers() {
             let (has_next, available) = (!self.ready.is_empty(), self.ready_len());
             self.consumers.answer(has_next, available, effects);

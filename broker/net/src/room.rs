@@ -19,7 +19,7 @@ use tokio::time::Instant;
 const PROGRESS_BYTES: usize = 64 << 10;
 
 /// A holder of more waits while the broker's memory is exhausted. Kafka's default request is smaller.
-const LARGE_BYTES: usize = 2 << 20;
+const HELD_BYTES_MAX: usize = 2 << 20;
 const MEMORY_POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// The count and its bound, which is passed by no more than one step of each thread and one holder that
@@ -169,7 +169,7 @@ impl Claim {
 
     /// The holder is beyond the bound, and its next step would take the broker's reserve. Its caller refuses the client if that lasts.
     pub fn lacks_memory(&self) -> bool {
-        self.beyond && self.bytes >= LARGE_BYTES && self.room.memory.level() == Level::Exhausted
+        self.beyond && self.bytes >= HELD_BYTES_MAX && self.room.memory.level() == Level::Exhausted
     }
 
     /// What the holder holds now. More than before is a step, which wants to be admitted first.

@@ -166,6 +166,9 @@ pub enum AppendError {
     /// The disk refused. Nothing was acknowledged.
     #[error("{0}")]
     Storage(String),
+    /// Nothing was written, and the client retries.
+    #[error(transparent)]
+    Memory(memory::Exhausted),
     #[error("the broker stops")]
     Stopping,
 }
@@ -308,15 +311,17 @@ impl Unchecked {
         if codec == 0 {
             return self.walk_payload(payload);
         }
-        let max = inflate::bytes_max(payload.len());
-        // Most batches need no reservation. The second try reports a fault.
-        if let Ok(inflated) = inflate::inflate(codec, payload, max.min(2 * memory::LARGE_BYTES)) {
-            return self.walk_payload(&inflated);
-        }
-        let max = max.min(*INFLATED_BYTES_MAX);
-        // The decoder's window or a revision of the records takes as much again.
-        let _reservation = memory::PROCESS.reserve_blocking(2 * max);
-        self.walk_payload(&inflate::inflate(codec, payload, max)?)
+        let max = inflate::bytes_max(payload.len()).min(*INFLATED_BYTES_MAX);
+        let reserve = |bytes| {
+            memory::PROCESS
+                .reserve_or_refuse(bytes)
+                .map_err(AppendError::Memory)
+        };
+        self.walk_payload(&crate::large_read::inflate_large(
+            (codec, payload),
+            max,
+            reserve,
+        )?)
     }
 
     /// Records as they are when nothing compresses them.

@@ -187,7 +187,8 @@ impl Codec for Payloads {
             0 => Ok(batch.payload()),
             codec => {
                 let bytes_max = inflate::bytes_max(batch.bytes.len());
-                inflate::inflate(codec, &batch.payload(), bytes_max).map_err(io::Error::other)
+                crate::large_read::inflate_blocking(codec, &batch.payload(), bytes_max)
+                    .map_err(io::Error::other)
             }
         }
     }

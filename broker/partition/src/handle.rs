@@ -377,7 +377,7 @@ impl Handle {
     pub fn read(&self, read: Read) -> Result<ReadData, ReadError> {
         let reader = &self.0.reader;
         self.read_by(read, |_, limit| {
-            crate::large_read::fetch_blocking(|options| {
+            crate::large_read::fetch_blocking(commitlog::FetchOptions::default(), |options| {
                 reader.fetch(read.offset, limit, read.max_bytes, options)
             })
         })

@@ -1,4 +1,4 @@
-//! Reserves the memory of a large batch before a read takes it from the disk.
+//! Reserves the memory of a large batch before it is read from the disk or inflated.
 
 use std::cell::Cell;
 use std::sync::Arc;
@@ -6,7 +6,12 @@ use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
 use broker_runtime::memory::{LARGE_BYTES, PROCESS, Reservation};
 use bytes::Bytes;
-use commitlog::{Error, FetchOptions, Fetched};
+use commitlog::{Error, FetchOptions, Fetched, Reader};
+use model::Offset;
+
+use crate::inflate::{self, Unreadable};
+
+const ZSTD: u8 = 4;
 
 /// The large batches that wait for consumers' sockets. A fetch claims room before it knows the size of its first batch.
 #[derive(Debug)]
@@ -25,10 +30,54 @@ struct Counted {
 
 /// Waits for the memory of a large batch.
 pub(crate) fn fetch_blocking(
+    options: FetchOptions<'_>,
     read: impl FnOnce(FetchOptions<'_>) -> Result<Fetched, Error>,
 ) -> Result<Fetched, Error> {
     let reserve = |bytes| Some((PROCESS.reserve_blocking(bytes), ()));
-    fetch(FetchOptions::default(), reserve, read).map(|(fetched, _)| fetched)
+    fetch(options, reserve, read).map(|(fetched, _)| fetched)
+}
+
+/// The batches of [`Reader::read_until`], once the memory for them is there.
+pub(crate) fn read_blocking(
+    reader: &Reader,
+    from: Offset,
+    limit: Offset,
+    bytes_max: usize,
+) -> Result<Vec<Bytes>, Error> {
+    let read = |options: FetchOptions<'_>| reader.fetch(from, limit, bytes_max, options);
+    Ok(fetch_blocking(FetchOptions::default(), read)?.batches)
+}
+
+/// `None` if the payload may be too large to inflate without a reservation.
+pub(crate) fn inflate_small(codec: u8, payload: &[u8]) -> Option<Result<Bytes, Unreadable>> {
+    match inflate::inflate(codec, payload, 2 * LARGE_BYTES) {
+        Err(Unreadable::TooLarge(_)) => None,
+        // The window of Zstandard is bounded too.
+        Err(_) if codec == ZSTD => None,
+        inflated => Some(inflated),
+    }
+}
+
+/// Inflates up to `max` bytes. The decoder's window takes as much again.
+pub(crate) fn inflate_large<E: From<Unreadable>>(
+    (codec, payload): (u8, &[u8]),
+    max: usize,
+    reserve: impl FnOnce(usize) -> Result<Reservation<'static>, E>,
+) -> Result<Bytes, E> {
+    if let Some(inflated) = inflate_small(codec, payload) {
+        return Ok(inflated?);
+    }
+    let reservation = reserve(2 * max)?;
+    let inflated = inflate::inflate(codec, payload, max)?;
+    reservation.keep(inflated.len());
+    Ok(inflated)
+}
+
+/// For a batch that the cluster has accepted.
+pub(crate) fn inflate_blocking(codec: u8, payload: &[u8], max: usize) -> Result<Bytes, Unreadable> {
+    inflate_large((codec, payload), max, |bytes| {
+        Ok(PROCESS.reserve_blocking(bytes))
+    })
 }
 
 impl LargeReplies {
@@ -45,11 +94,7 @@ impl LargeReplies {
     ) -> Result<Fetched, Error> {
         let reserve = |bytes| {
             let counted = self.count(bytes)?;
-            let reservation = PROCESS.try_reserve(bytes);
-            Some((
-                reservation.or_else(|| PROCESS.try_reserve_late(bytes))?,
-                counted,
-            ))
+            Some((PROCESS.try_reserve_late(bytes)?, counted))
         };
         let (mut fetched, counted) = fetch(options, reserve, read)?;
         let large = fetched

@@ -23,6 +23,8 @@ const STEP_BYTES_MAX: usize = 64 << 20;
 #[derive(Debug)]
 pub(crate) struct Deliveries {
     bytes: AtomicUsize,
+    /// The part of them that waits for other brokers.
+    outbound_bytes: AtomicUsize,
     bytes_max: usize,
     memory: &'static memory::Budget,
     line: Mutex<Line>,
@@ -46,12 +48,14 @@ struct Waiter {
 pub(crate) struct UnderWay {
     deliveries: Arc<Deliveries>,
     bytes: usize,
+    is_outbound: bool,
 }
 
 impl Deliveries {
     pub(crate) fn new(queue_bytes_max: usize, memory: &'static memory::Budget) -> Arc<Self> {
         Arc::new(Self {
             bytes: AtomicUsize::new(0),
+            outbound_bytes: AtomicUsize::new(0),
             bytes_max: (queue_bytes_max / 2).max(BYTES_MIN),
             memory,
             line: Mutex::default(),
@@ -63,6 +67,17 @@ impl Deliveries {
         UnderWay {
             deliveries: self.clone(),
             bytes,
+            is_outbound: false,
+        }
+    }
+
+    /// Marks counted bytes as being for another broker.
+    pub(crate) fn mark_outbound(self: &Arc<Self>, bytes: usize) -> UnderWay {
+        self.outbound_bytes.fetch_add(bytes, Ordering::Relaxed);
+        UnderWay {
+            deliveries: self.clone(),
+            bytes,
+            is_outbound: true,
         }
     }
 
@@ -97,10 +112,11 @@ impl Deliveries {
         self.line.lock().first(now_ms).is_some()
     }
 
-    /// Whether another broker should wait before it sends more.
+    /// Whether another broker should wait before it sends more. Two brokers must not wait for each other.
     pub(crate) fn is_overfull(&self) -> bool {
-        self.memory.level() >= Level::Short
-            && self.bytes.load(Ordering::Relaxed) >= self.step_bytes()
+        let [all, outbound] =
+            [&self.bytes, &self.outbound_bytes].map(|bytes| bytes.load(Ordering::Relaxed));
+        self.memory.level() >= Level::Short && all.saturating_sub(outbound) >= self.step_bytes()
     }
 
     fn step_bytes(&self) -> usize {
@@ -117,7 +133,10 @@ impl Line {
 
 impl Drop for UnderWay {
     fn drop(&mut self) {
-        let bytes = &self.deliveries.bytes;
+        let bytes = match self.is_outbound {
+            true => &self.deliveries.outbound_bytes,
+            false => &self.deliveries.bytes,
+        };
         bytes.fetch_sub(self.bytes, Ordering::Relaxed);
     }
 }
@@ -165,5 +184,7 @@ mod tests {
         let _first = deliveries.count(16 * MIB);
         assert_eq!(deliveries.allow(LARGE, 0, OVERDUE_MS), None);
         assert!(deliveries.is_overfull());
+        let _outbound = deliveries.mark_outbound(16 * MIB);
+        assert!(!deliveries.is_overfull());
     }
 }

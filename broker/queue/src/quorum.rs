@@ -277,7 +277,7 @@ impl Shard {
             Command::Configure { queue, arguments } => self.go_by(queue, Some(arguments), now_ms),
             Command::Buried { positions } => self.bury(positions),
             Command::Reopen { seal } => self.reopen(seal),
-            Command::Allow { bytes } => self.allow(bytes),
+            Command::Allow { bytes } => self.allow(bytes, now_ms),
             Command::Hold { is_held } => self.hold(is_held, now_ms),
         }
         Ok(Bytes::new())

@@ -5,16 +5,18 @@
 
 mod gauge;
 mod level;
+mod promised;
 #[cfg(test)]
 mod tests;
 
 use std::fmt;
-use std::pin::pin;
 use std::sync::atomic::{AtomicU8, AtomicUsize, Ordering::Relaxed};
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 use tokio::sync::Notify;
+
+use self::promised::{Promised, Purpose};
 
 pub use gauge::watch;
 pub use level::Level;
@@ -22,12 +24,12 @@ pub use level::Level;
 /// A smaller allocation needs no reservation.
 pub const LARGE_BYTES: usize = 4 << 20;
 
-/// A waiting reservation looks at the budget this often.
+/// A waiting thread looks at the budget this often.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
+/// A waiting read is also woken by the end of another one.
+const READ_POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// After this wait, a reservation may take a part of the reserve.
 const PATIENCE: Duration = Duration::from_secs(2);
-/// A read that takes longer is waiting for another broker, and gives up its reservation.
-const READ_HOLD_MAX: Duration = Duration::from_secs(1);
 
 /// It has no limit until [`watch`] sets one.
 pub static PROCESS: Budget = Budget::new(usize::MAX);
@@ -39,14 +41,12 @@ pub struct Budget {
     limit_bytes: AtomicUsize,
     /// The last measurement, and what reservations have kept since.
     used_bytes: AtomicUsize,
-    reserved_bytes: AtomicUsize,
+    promised: Mutex<Promised>,
     /// The largest reservation that was refused since the gauge last asked.
     wanted_bytes: AtomicUsize,
     level: AtomicU8,
     exhausted_since: Mutex<Option<Instant>>,
     followers: Mutex<Vec<Follower>>,
-    blocking_turn: Mutex<()>,
-    read_turn: tokio::sync::Mutex<()>,
     released: Notify,
 }
 
@@ -56,6 +56,7 @@ pub struct Budget {
 pub struct Reservation<'a> {
     budget: &'a Budget,
     bytes: usize,
+    purpose: Purpose,
 }
 
 impl Budget {
@@ -63,13 +64,11 @@ impl Budget {
         Self {
             limit_bytes: AtomicUsize::new(limit_bytes),
             used_bytes: AtomicUsize::new(0),
-            reserved_bytes: AtomicUsize::new(0),
+            promised: Mutex::new(Promised::NOTHING),
             wanted_bytes: AtomicUsize::new(0),
             level: AtomicU8::new(Level::Ample as u8),
             exhausted_since: Mutex::new(None),
             followers: Mutex::new(Vec::new()),
-            blocking_turn: Mutex::new(()),
-            read_turn: tokio::sync::Mutex::const_new(()),
             released: Notify::const_new(),
         }
     }
@@ -87,6 +86,7 @@ impl Budget {
     /// Takes a measurement. `wanted_bytes` make the other parts give way to a waiting reservation, and never cause a refusal.
     pub fn record(&self, used_bytes: usize, wanted_bytes: usize) -> Level {
         self.used_bytes.store(used_bytes, Relaxed);
+        self.promised.lock().age(Instant::now());
         let (before, limit) = (self.level(), self.limit_bytes.load(Relaxed));
         let with_wanted = before.after(used_bytes.saturating_add(wanted_bytes), limit);
         let level = before
@@ -121,71 +121,44 @@ impl Budget {
 
     /// `None` if the work would reach into the reserve.
     pub fn try_reserve(&self, bytes: usize) -> Option<Reservation<'_>> {
-        let mark = Level::Exhausted.mark(self.limit_bytes.load(Relaxed));
-        let free = mark.saturating_sub(self.used_bytes.load(Relaxed));
-        let add = |reserved: usize| reserved.checked_add(bytes).filter(|all| *all <= free);
-        let added = self.reserved_bytes.fetch_update(Relaxed, Relaxed, add);
-        if added.is_err() {
-            self.wanted_bytes.fetch_max(bytes, Relaxed);
-            return None;
-        }
-        Some(Reservation {
-            budget: self,
-            bytes,
-        })
+        self.reserve_free(bytes, |_| Purpose::Work)
     }
 
-    /// For a caller that has waited: one at a time may take half of the reserve. Work that is too large for this broker
-    /// goes on while little else is in memory.
+    /// For a caller that has waited, or cannot wait: one at a time may take half of the reserve.
     pub fn try_reserve_late(&self, bytes: usize) -> Option<Reservation<'_>> {
-        let (used, limit) = (
-            self.used_bytes.load(Relaxed),
-            self.limit_bytes.load(Relaxed),
-        );
-        let fits = used.saturating_add(bytes) <= Level::Exhausted.mark(limit).midpoint(limit);
-        if !fits && used >= Level::Tight.mark(limit) {
-            return None;
-        }
-        let alone = self
-            .reserved_bytes
-            .compare_exchange(0, bytes, Relaxed, Relaxed);
-        alone.ok().map(|_| Reservation {
-            budget: self,
-            bytes,
+        self.try_reserve(bytes).or_else(|| {
+            let mut promised = self.promised.lock();
+            let may_go = !promised.has_work() && self.fits_late(bytes);
+            may_go.then(|| self.promise(&mut promised, bytes, Purpose::Work))
         })
     }
 
-    /// Blocks the thread until `bytes` fit.
+    /// Blocks the thread until `bytes` fit. The caller must hold no other reservation.
     pub fn reserve_blocking(&self, bytes: usize) -> Reservation<'_> {
-        if let Some(reservation) = self.try_reserve(bytes) {
-            return reservation;
-        }
-        let _turn = self.blocking_turn.lock();
-        let began = Instant::now();
         loop {
-            if let Some(reservation) = self.retry(bytes, began.elapsed()) {
+            if let Ok(reservation) = self.reserve_or_refuse(bytes) {
                 return reservation;
+            }
+        }
+    }
+
+    /// As [`Self::reserve_blocking`], for a few seconds.
+    ///
+    /// # Errors
+    /// The bytes do not fit in that time.
+    pub fn reserve_or_refuse(&self, bytes: usize) -> Result<Reservation<'_>, Exhausted> {
+        let began = Instant::now();
+        while began.elapsed() < 2 * PATIENCE {
+            let reservation = match began.elapsed() < PATIENCE {
+                true => self.try_reserve(bytes),
+                false => self.try_reserve_late(bytes),
+            };
+            if let Some(reservation) = reservation {
+                return Ok(reservation);
             }
             std::thread::sleep(POLL_INTERVAL);
         }
-    }
-
-    async fn reserve(&self, bytes: usize) -> Reservation<'_> {
-        let _turn = self.read_turn.lock().await;
-        let began = tokio::time::Instant::now();
-        loop {
-            let released = self.released.notified();
-            if let Some(reservation) = self.retry(bytes, began.elapsed()) {
-                return reservation;
-            }
-            // A lower measurement wakes no waiter.
-            let _woken = tokio::time::timeout(POLL_INTERVAL, released).await;
-        }
-    }
-
-    fn retry(&self, bytes: usize, waited: Duration) -> Option<Reservation<'_>> {
-        let late = || (waited >= PATIENCE).then(|| self.try_reserve_late(bytes))?;
-        self.try_reserve(bytes).or_else(late)
+        self.try_reserve_late(bytes).ok_or_else(|| self.exhausted())
     }
 
     /// Runs a read whose size only its result tells, once `bytes_max` fit. `read` is called at once if they do.
@@ -195,22 +168,68 @@ impl Budget {
         read: R,
         size_of: S,
     ) -> impl Future<Output = T> + use<T, F, R, S> {
-        let begun = match self.try_reserve(bytes_max) {
+        let begun = match self.reserve_free(bytes_max, Promised::read) {
             Some(reservation) => Ok((reservation, read())),
             None => Err(read),
         };
         async move {
             let (reservation, reading) = match begun {
                 Ok(begun) => begun,
-                Err(read) => (self.reserve(bytes_max).await, read()),
+                Err(read) => (self.reserve_read(bytes_max).await, read()),
             };
-            let mut reading = pin!(reading);
-            let Ok(result) = tokio::time::timeout(READ_HOLD_MAX, &mut reading).await else {
-                drop(reservation);
-                return reading.await;
-            };
+            let result = reading.await;
             reservation.keep(size_of(&result));
             result
+        }
+    }
+
+    async fn reserve_read(&self, bytes: usize) -> Reservation<'_> {
+        loop {
+            let late = || {
+                let mut promised = self.promised.lock();
+                let purpose = promised.read();
+                let may_go = self.fits_late(bytes) && promised.take_late_read(Instant::now());
+                may_go.then(|| self.promise(&mut promised, bytes, purpose))
+            };
+            if let Some(reservation) = self.reserve_free(bytes, Promised::read).or_else(late) {
+                return reservation;
+            }
+            let _woken = tokio::time::timeout(READ_POLL_INTERVAL, self.released.notified()).await;
+        }
+    }
+
+    fn reserve_free(
+        &self,
+        bytes: usize,
+        purpose: fn(&Promised) -> Purpose,
+    ) -> Option<Reservation<'_>> {
+        let mark = Level::Exhausted.mark(self.limit_bytes.load(Relaxed));
+        let free = mark.saturating_sub(self.used_bytes.load(Relaxed));
+        let mut promised = self.promised.lock();
+        if promised.bytes().saturating_add(bytes) > free {
+            self.wanted_bytes.fetch_max(bytes, Relaxed);
+            return None;
+        }
+        let purpose = purpose(&promised);
+        Some(self.promise(&mut promised, bytes, purpose))
+    }
+
+    /// Work that is too large for this broker goes on while little else is in memory.
+    fn fits_late(&self, bytes: usize) -> bool {
+        let (used, limit) = (
+            self.used_bytes.load(Relaxed),
+            self.limit_bytes.load(Relaxed),
+        );
+        let mark = Level::Exhausted.mark(limit).midpoint(limit);
+        used.saturating_add(bytes) <= mark || used < Level::Tight.mark(limit)
+    }
+
+    fn promise(&self, promised: &mut Promised, bytes: usize, purpose: Purpose) -> Reservation<'_> {
+        promised.add(purpose, bytes);
+        Reservation {
+            budget: self,
+            bytes,
+            purpose,
         }
     }
 }
@@ -232,8 +251,8 @@ impl Reservation<'_> {
 
 impl Drop for Reservation<'_> {
     fn drop(&mut self) {
-        self.budget.reserved_bytes.fetch_sub(self.bytes, Relaxed);
-        self.budget.released.notify_waiters();
+        self.budget.promised.lock().remove(self.purpose, self.bytes);
+        self.budget.released.notify_one();
     }
 }
 

@@ -56,7 +56,7 @@ pub(crate) struct Client {
 
 impl Client {
     /// Waits until other requests need the memory of this one. The client of a small one would only send it again at once.
-    pub(crate) async fn is_in_the_way(&self, front: &Front) {
+    pub(crate) async fn await_eviction(&self, front: &Front) {
         if self.request_bytes <= crate::limits::SMALL_REQUEST_BYTES {
             std::future::pending::<()>().await;
         }

@@ -103,11 +103,11 @@ impl Serve for Request {
             refuse_denied(&mut watched, &begun.wanted, &rights, is_follower, is_link);
         }
         let (readers, stop) = (front.roster.readers(), &front.stop);
-        let (in_the_way, replies) = (call.client.is_in_the_way(front), &front.replies);
+        let (eviction, replies) = (call.client.await_eviction(front), &front.replies);
         let first = step.map_or(0, |step| step.first);
         watched.rotate_left(first);
         let (mut polled, claim) =
-            poll::poll(watched, terms, readers, in_the_way, replies, stop).await;
+            poll::poll(watched, terms, readers, eviction, replies, stop).await;
         // Nothing is left if the broker has stopped meanwhile.
         let first = first.min(polled.len());
         polled.rotate_right(first);

@@ -221,9 +221,7 @@ pub(super) fn reserve(weight: usize) -> Result<Option<Reservation<'static>>, Fai
         return Ok(None);
     }
     let budget = &memory::PROCESS;
-    let reservation = budget
-        .try_reserve(weight)
-        .or_else(|| budget.try_reserve_late(weight));
+    let reservation = budget.try_reserve_late(weight);
     let refusal = || Failure::unavailable(budget.exhausted().to_string());
     reservation.map(Some).ok_or_else(refusal)
 }

@@ -28,6 +28,16 @@ impl Machine {
     pub fn deliver_within(&mut self, now_ms: i64, allowance: &mut u64, effects: &mut Vec<Effect>) {
         self.advance_with(None, allowance, now_ms, effects);
     }
+
+    /// The host has no allowance. Consumers that need none go ahead of those that do.
+    pub fn deliver_out_of_turn(&mut self, now_ms: i64, effects: &mut Vec<Effect>) {
+        while self.held_back_bytes().is_some()
+            && let Some(size) = self.ready.head().map(|head| head.size)
+            && self.consumers.pass_turn(size)
+        {
+            self.advance(now_ms, effects);
+        }
+    }
 }
 
 #[cfg(test)]
@@ -39,6 +49,15 @@ mod tests {
         broker: 0,
         session: 1,
         number: 1,
+    };
+    const ATTACH: Attach = Attach {
+        key: KEY,
+        exclusive: false,
+        prefetch: 0,
+        window: 100,
+        window_bytes: 8 << 20,
+        priority: 0,
+        timeout_ms: None,
     };
     const MB: u32 = 1_000_000;
 
@@ -69,16 +88,7 @@ mod tests {
         for (position, size) in (0..).zip(sizes) {
             enqueue(&mut machine, position, *size);
         }
-        let attach = Attach {
-            key: KEY,
-            exclusive: false,
-            prefetch: 0,
-            window: 100,
-            window_bytes: 8 << 20,
-            priority: 0,
-            timeout_ms: None,
-        };
-        let delivered = count(|effects| machine.attach(0, attach, effects).unwrap());
+        let delivered = count(|effects| machine.attach(0, ATTACH, effects).unwrap());
         (machine, delivered)
     }
 
@@ -125,6 +135,36 @@ mod tests {
             count(|effects| machine.settle(0, KEY, &[0], Outcome::Ack, effects)),
             1
         );
+    }
+
+    fn join(machine: &mut Machine, number: u32) -> usize {
+        let key = ConsumerKey { number, ..KEY };
+        count(|effects| {
+            machine
+                .attach(0, Attach { key, ..ATTACH }, effects)
+                .unwrap()
+        })
+    }
+
+    #[test]
+    fn a_slow_consumer_gives_its_turn_to_one_that_needs_no_allowance() {
+        let (mut machine, _) = consumed(Config::new(Kind::Quorum), &[40_000; 3]);
+        assert_eq!(join(&mut machine, 2), 0);
+        assert_eq!(count(|effects| machine.deliver_out_of_turn(0, effects)), 1);
+    }
+
+    #[test]
+    fn messages_that_come_back_are_not_dropped_beside_an_idle_consumer() {
+        let config = Config {
+            length_max: Some(2),
+            ..Config::new(Kind::Classic)
+        };
+        let (mut machine, _) = consumed(config, &[]);
+        (0..5).for_each(|position| assert_eq!(enqueue(&mut machine, position, MB), 1));
+        join(&mut machine, 2);
+        machine.leave(0, &[KEY], true, &mut Vec::new());
+        enqueue(&mut machine, 5, MB);
+        assert_eq!(machine.ready_len() + machine.unacked_len(), 6);
     }
 
     #[test]

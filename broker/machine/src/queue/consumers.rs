@@ -311,6 +311,19 @@ impl Consumers {
         })
     }
 
+    /// Gives the turn to the first consumer of the same priority that needs no allowance. False if there is none.
+    pub(super) fn pass_turn(&mut self, size: u32) -> bool {
+        let turn = self.waiting.values().find(|turn| !turn.is_empty());
+        let found = turn.and_then(|turn| {
+            turn.iter()
+                .position(|key| !self.needs_allowance(*key, size))
+        });
+        let turn = self.waiting.values_mut().find(|turn| !turn.is_empty());
+        turn.zip(found)
+            .map(|(turn, at)| turn.rotate_left(at))
+            .is_some()
+    }
+
     /// `key` now holds `taken`. A key that is not attached becomes one that only holds.
     #[inline]
     pub(super) fn hold(&mut self, key: ConsumerKey, taken: Taken) {

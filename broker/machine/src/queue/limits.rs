@@ -11,6 +11,13 @@ impl Machine {
             || over(self.config.length_bytes_max, bytes + u64::from(size))
     }
 
+    #[inline]
+    pub(super) fn is_over_limit(&self) -> bool {
+        let over = |max: Option<u64>, counted: u64| max.is_some_and(|max| counted > max);
+        let (len, bytes) = self.counted();
+        over(self.config.length_max, len) || over(self.config.length_bytes_max, bytes)
+    }
+
     /// Messages and bytes that limits count. What waits in a quorum queue for its time does, as in RabbitMQ.
     /// A converted queue counts neither that nor the deliveries that came back: its conversion must push no message out.
     #[inline]

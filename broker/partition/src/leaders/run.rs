@@ -6,10 +6,13 @@ use bytes::Bytes;
 use model::Offset;
 use model::batch::{self, Batch, Record, Records};
 
-use crate::{Pool, records};
+use crate::inflate::Unreadable;
+use crate::{Pool, large_read};
 
 /// Compressed bytes that are inflated on the thread that asks.
 const HERE_BYTES_MAX: usize = 16 << 10;
+/// A few compressed bytes can hold gigabytes of records.
+const BYTES_MAX: usize = 8 << 20;
 
 /// Records of one partition in order, from the offset that was asked for on. Markers are left out.
 #[derive(Debug)]
@@ -44,25 +47,43 @@ impl Run {
         }
         let compressed = batches.iter().filter(|b| b.header.compression() != 0);
         let compressed: usize = compressed.map(|b| b.bytes.len()).sum();
-        if compressed <= HERE_BYTES_MAX {
-            return Self::of(from, &batches);
+        if compressed <= HERE_BYTES_MAX
+            && let Some(run) = Self::of(from, &batches, large_read::inflate_small)
+        {
+            return run;
         }
-        let opened = readers.run(move || Self::of(from, &batches)).await;
+        let inflate = |codec, payload: &[u8]| {
+            let max = crate::inflate::bytes_max(payload.len());
+            Some(large_read::inflate_blocking(codec, payload, max))
+        };
+        let opened = readers.run(move || Self::of(from, &batches, inflate)).await;
         // The broker ends.
-        opened.unwrap_or_else(|| Self::empty(from))
+        opened.flatten().unwrap_or_else(|| Self::empty(from))
     }
 
-    fn of(from: Offset, batches: &[Batch]) -> Self {
+    /// `None` if `inflate` declines a batch. The reader gets the batches beyond [`BYTES_MAX`] with its next read.
+    fn of(
+        from: Offset,
+        batches: &[Batch],
+        inflate: impl Fn(u8, &[u8]) -> Option<Result<Bytes, Unreadable>>,
+    ) -> Option<Self> {
         let mut run = Self::empty(from);
         if let Some(first) = batches.first() {
             run.first = first.header.base_offset;
         }
         for batch in batches {
+            if run.bytes >= BYTES_MAX {
+                break;
+            }
             run.next = run.next.max(batch.header.next_offset());
             if batch.header.is_control() {
                 continue;
             }
-            match records(batch) {
+            let payload = match batch.header.compression() {
+                0 => Ok(batch.payload()),
+                codec => inflate(codec, &batch.payload())?,
+            };
+            match payload.map(|payload| Records::of_payload(batch.header, payload)) {
                 Ok(records) => {
                     run.bytes += records.payload_len();
                     run.batches.push_back(records);
@@ -74,7 +95,7 @@ impl Run {
                 }
             }
         }
-        run
+        Some(run)
     }
 
     /// Nothing was there to read.

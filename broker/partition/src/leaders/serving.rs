@@ -228,6 +228,7 @@ async fn append(replica: &Handle, batch: Bytes, origin: Origin) -> Answer {
             AppendError::NotLeader { .. }
             | AppendError::NotEnoughReplicas { .. }
             | AppendError::Timeout
+            | AppendError::Memory(_)
             | AppendError::CutOff
             | AppendError::Mirror { is_ending: true }
             | AppendError::Storage(_)

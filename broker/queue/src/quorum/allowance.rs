@@ -24,9 +24,16 @@ impl Shard {
         }
     }
 
-    pub(super) fn allow(&mut self, bytes: u64) {
+    /// With 0 bytes, the leader has no memory.
+    pub(super) fn allow(&mut self, bytes: u64, now_ms: i64) {
         self.state.allowance = bytes;
-        self.touched.extend(self.held_back.keys());
+        for id in Vec::from_iter(self.held_back.keys().copied()) {
+            let mut effects = Vec::new();
+            if let Some(hosted) = self.state.queues.get_mut(&id).filter(|_| bytes == 0) {
+                hosted.machine.deliver_out_of_turn(now_ms, &mut effects);
+            }
+            self.carry_effects(id, effects, now_ms);
+        }
     }
 
     /// Ends each entry. Afterwards no queue waits for a message that the allowance covers.

@@ -223,11 +223,11 @@ impl Keeper {
         // The image whose queues the shard has.
         let mut compared: Option<Arc<Image>> = None;
         let mut completing = BTreeSet::new();
-        let mut wanted_since_ms = NEVER;
+        let mut waiting = (NEVER, 0);
         loop {
             let due = self.outlook.due();
             let wanted_bytes = due.wanted_bytes.filter(|_| due.leading);
-            let has_allowed = self.allow(wanted_bytes, &mut wanted_since_ms).await;
+            let has_allowed = self.allow(wanted_bytes, &mut waiting).await;
             let mut carried_out = true;
             if due.leading {
                 let image = images.borrow_and_update().clone();
@@ -304,13 +304,21 @@ impl Keeper {
         }
     }
 
-    /// Whether the shard has got an allowance. `since_ms` is when it began to wait for this one.
-    async fn allow(&self, wanted_bytes: Option<u64>, since_ms: &mut i64) -> bool {
+    /// Whether the shard has got an allowance. `since_ms` is when it began to wait for this one, and `refused_ms` its last refusal.
+    async fn allow(
+        &self,
+        wanted_bytes: Option<u64>,
+        (since_ms, refused_ms): &mut (i64, i64),
+    ) -> bool {
         let now_ms = crate::host::now_ms();
         *since_ms = wanted_bytes.map_or(NEVER, |_| now_ms.min(*since_ms));
         let deliveries = &self.links.budget().deliveries;
         let allowed = wanted_bytes.and_then(|wanted| deliveries.allow(wanted, *since_ms, now_ms));
         let Some(bytes) = allowed else {
+            if wanted_bytes.is_some() && now_ms >= *refused_ms + RETRY_MS {
+                *refused_ms = now_ms;
+                self.propose(&Command::Allow { bytes: 0 }).await;
+            }
             return false;
         };
         *since_ms = NEVER;

@@ -11,7 +11,7 @@ use tokio::sync::mpsc;
 
 use super::frame::Frame;
 use crate::budget::Budget;
-use crate::deliveries::Deliveries;
+use crate::deliveries::{Deliveries, UnderWay};
 use crate::mailbox::charge::Charge;
 use crate::protocol::{Delivered, Reply, Response};
 
@@ -28,7 +28,7 @@ const SMALL_FRAME_BYTES: usize = 256 << 10;
 const HOLDS_MAX: usize = 50;
 
 /// A push, and the memory of its deliveries.
-pub(super) type Charged = (Push, Option<Charge>);
+pub(super) type Charged = (Push, Option<(Charge, UnderWay)>);
 
 pub(super) struct Push {
     pub(super) session: u64,
@@ -43,7 +43,12 @@ impl Push {
         });
         let messages = messages.map(|delivered| &delivered.message);
         let bytes = push_bytes(&self);
-        let charge = (bytes > 0).then(|| Charge::of(budget, messages, bytes));
+        let charge = (bytes > 0).then(|| {
+            (
+                Charge::of(budget, messages, bytes),
+                budget.deliveries.mark_outbound(bytes),
+            )
+        });
         (self, charge)
     }
 }

@@ -1,3 +1,4 @@
+use std::pin::pin;
 use std::sync::Arc;
 
 use super::*;

@@ -19,7 +19,7 @@ pub(super) async fn poll(
     watched: Vec<Watched>,
     terms: Terms,
     readers: &Pool,
-    in_the_way: impl Future<Output = ()>,
+    eviction: impl Future<Output = ()>,
     replies: &Arc<Room>,
     stop: &CancellationToken,
 ) -> (Vec<Watched>, Claim) {
@@ -38,14 +38,14 @@ pub(super) async fn poll(
         .map(|(n, progress)| next_move(n, progress))
         .collect();
     let patience = sleep_until(Instant::now() + terms.patience);
-    tokio::pin!(patience, in_the_way);
+    tokio::pin!(patience, eviction);
     while !enough {
         let (n, progress) = tokio::select! {
             () = &mut patience => break,
             () = stop.cancelled() => break,
             () = replies.filled(), if reading.total > 0 => break,
             // The bytes of a request count until it is answered: who only waits must not keep others out.
-            () = &mut in_the_way => break,
+            () = &mut eviction => break,
             Some(moved) = moved.next() => moved,
         };
         tokio::select! {

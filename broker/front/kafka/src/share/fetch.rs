@@ -171,7 +171,7 @@ async fn enter(
                 tokio::select! {
                     () = tokio::time::sleep(max_wait) => {}
                     () = front.stop.cancelled() => {}
-                    () = call.client.is_in_the_way(front) => {}
+                    () = call.client.await_eviction(front) => {}
                 }
             }
             Err(error.into())

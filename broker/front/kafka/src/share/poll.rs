@@ -86,7 +86,7 @@ pub(super) async fn poll(
             () = front.stop.cancelled() => break,
             () = member.ended.cancelled() => break,
             // The bytes of a request count until it is answered.
-            () = call.client.is_in_the_way(front) => true,
+            () = call.client.await_eviction(front) => true,
             _ = changed.next() => false,
         };
     }

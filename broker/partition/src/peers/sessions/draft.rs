@@ -113,6 +113,12 @@ impl Draft {
                 };
                 replica::look_by(reader, standing, read, high_watermark)
             }
+            None if source == Source::Disk => {
+                let read = |from, end| {
+                    crate::large_read::read_blocking(reader, from, end, bytes_max).map(Some)
+                };
+                replica::look_by(reader, standing, read, high_watermark)
+            }
             None => replica::look(reader, standing, bytes_max, source, high_watermark),
         };
         match looked {

@@ -15,6 +15,7 @@ use parking_lot::Mutex;
 use tokio::{runtime, time::Instant};
 
 use crate::Pool;
+use crate::large_read;
 
 /// File ranges that wait for followers, each of which keeps a file open. Further reads are copied.
 const RANGES_MAX: usize = 256;
@@ -88,18 +89,26 @@ impl Files {
             admits: None,
         };
         let mut fetched = match from < committed && !was_stale {
-            true => reader.fetch(from, committed, bytes_max, options)?,
+            true => large_read::fetch_blocking(options, |options| {
+                reader.fetch(from, committed, bytes_max, options)
+            })?,
             false => Fetched::default(),
         };
         let Some(next) = fetched.next_offset() else {
-            return Ok((Vec::new(), reader.read(from, bytes_max)?));
+            let batches = large_read::read_blocking(reader, from, reader.end_offset(), bytes_max)?;
+            return Ok((Vec::new(), batches));
         };
         let in_files: usize = fetched.files.iter().map(FileRange::size_bytes).sum();
         let left = bytes_max.saturating_sub(in_files + size_of_runs(&fetched.batches));
+        let fitting = FetchOptions {
+            admits: Some(&|bytes| bytes <= left),
+            ..FetchOptions::default()
+        };
         // A follower that only ever reached the watermark would not catch up. The next read reports an error.
         if next >= committed
             && left > 0
-            && let Ok(rest) = reader.read(next, left)
+            && let Ok(Fetched { batches: rest, .. }) =
+                reader.fetch(next, reader.end_offset(), left, fitting)
             && size_of_runs(&rest) <= left
         {
             fetched.batches.extend(rest);

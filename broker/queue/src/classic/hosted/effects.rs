@@ -11,7 +11,7 @@ use crate::outbox::Outbox;
 use crate::protocol::{Delivered, Response};
 
 impl Hosted {
-    /// False if no delivery waits for an allowance, or the broker has none.
+    /// False if no delivery waits for an allowance, or none can go.
     fn deliver_held_back(&mut self, now_ms: i64, context: &Context, outbox: &mut Outbox) -> bool {
         let wanted = self.machine.held_back_bytes().filter(|_| !self.is_frozen());
         let Some(wanted) = wanted else {
@@ -21,7 +21,8 @@ impl Hosted {
         self.held_back_since_ms = self.held_back_since_ms.min(now_ms);
         let deliveries = &context.links.budget().deliveries;
         let Some(allowance) = deliveries.allow(wanted, self.held_back_since_ms, now_ms) else {
-            return false;
+            self.machine.deliver_out_of_turn(now_ms, &mut self.effects);
+            return !self.effects.is_empty();
         };
         let mut left = allowance;
         self.machine

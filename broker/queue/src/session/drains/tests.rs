@@ -27,6 +27,9 @@ async fn drain(broker: &Broker, queue: &Arc<Queue>) -> Usage {
     for expected in bodies.chunks(PREFETCH) {
         assert!(client.bodies(PREFETCH).await == expected);
         client.settle_all(Outcome::Ack);
+        // The measurement of the backlog is a task of this thread, and its answer comes before this one.
+        tokio::task::yield_now().await;
+        client.session.stats(queue).await.unwrap();
     }
     let background = broker.queues.links.background();
     background.usage(background::Kind::Drain)

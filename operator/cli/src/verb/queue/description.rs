@@ -71,7 +71,7 @@ pub(super) async fn run(target: &Target, vhost: &str, args: Args) -> Result<()> 
         }
         if let Some(cause) = &description.queue.feed_denial {
             note(&format!(
-                "the queue is not fed, because {cause}; give the right back, or declare the queue again as another user"
+                "the queue is not fed, because {cause}; restore a lost right, or declare the queue again as another user"
             ));
         }
         if description.details.is_none() {
