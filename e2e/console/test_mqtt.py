@@ -57,7 +57,7 @@ def test_a_session_is_found_read_and_deleted(cluster, tab):
     until("the waiting message", lambda: tab.go("mqtt-sessions", prefix="d") and tab.rows() == [row])
     inspect(tab, "mqtt-sessions")
     tab.click(client_id)
-    assert tab.rows() == [f"jobs/{MARKUP} 1"]
+    assert tab.rows() == [f"jobs/{MARKUP} 1 active"]
     inspect(tab, "mqtt-session")
     tab.click("Delete")
     inspect(tab, "mqtt-session-delete")

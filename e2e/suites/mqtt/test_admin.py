@@ -7,6 +7,7 @@ from urllib.parse import quote, urlencode
 import pytest
 from lib.api import Refused
 from lib.cluster import LISTENERS, Standalone
+from lib.targets import fresh
 from lib.wait import START_DEADLINE_S, eventually, until
 from lib.wire.mqtt import Client
 from lib.wire.packets import Will
@@ -110,6 +111,40 @@ def test_every_broker_lists_the_sessions_of_all_coordinators(admin, command, con
     assert [line.split()[0] for line in command("session", "list", "d1", "--after", "d11").splitlines()[1:]] == ["d12", "d13"]
 
 
+def test_a_subscription_is_shown_as_suspended_while_its_user_lacks_the_right(target, vhost, admin, command, connect):
+    user = fresh("u")
+    target.api("PUT", f"users/{user}", {"password": "guest", "tags": ""})
+    target.permit(vhost, user)
+
+    def permit_topics(read):
+        target.api("PUT", f"topic-permissions/{vhost}/{user}", {"exchange": "amq.topic", "write": ".*", "read": read})
+
+    def resume():
+        return connect("d", user=f"{vhost}:{user}", clean=False, session_expiry=300)
+
+    def suspended():
+        return [one["filter"] for one in admin("GET", "sessions", "d", broker=2)["subscriptions"] if one["is_suspended"]]
+
+    resume().subscribe("a").subscribe("b").disconnect()
+    permit_topics("^a$")
+    device = resume()
+    assert suspended() == ["b"]
+    rows = [" ".join(line.split()) for line in command("session", "show", "d").splitlines()]
+    assert {"a 1 active", "b 1 suspended: its user lacks the right"} <= set(rows)
+    permit_topics(".*")
+    until("the end of the suspension", lambda: not suspended())
+    device.disconnect()
+
+    permit_topics("^b$")
+    device = resume()
+    assert suspended() == ["a"]
+    device.disconnect()
+    permit_topics(".*")
+    until("a session that is away to show no suspension", lambda: not suspended())
+    resume()
+    assert suspended() == []
+
+
 def test_a_deleted_session_loses_its_subscriptions_and_its_messages(target, vhost, admin, command, device):
     device("a/b", clean=False, session_expiry=300).subscribe("jobs/#").subscribe("$share/g/x", 2).disconnect()
     publisher = device()
@@ -117,7 +152,7 @@ def test_a_deleted_session_loses_its_subscriptions_and_its_messages(target, vhos
         publisher.publish("jobs/1")
     until("the waiting messages", lambda: [(one["broker"], one["messages"]) for one in admin("GET", "sessions", prefix="a/")["sessions"]] == [(None, 3)])
     shown = admin("GET", "sessions", "a/b", broker=2)
-    assert shown["subscriptions"] == [{"filter": "jobs/#", "qos": 1}, {"filter": "$share/g/x", "qos": 2}]
+    assert shown["subscriptions"] == [{"filter": "jobs/#", "qos": 1, "is_suspended": False}, {"filter": "$share/g/x", "qos": 2, "is_suspended": False}]
     assert (shown["subscription_count"], shown["expiry_s"], shown["has_will"], bool(shown["expires_at_ms"])) == (2, 300, False, True)
     eventually(lambda: "2 subscriptions and 3 waiting messages" in command("session", "delete", "a/b", "--dry-run"))
     command("session", "delete", "a/b", "--yes")

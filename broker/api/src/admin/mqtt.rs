@@ -94,4 +94,7 @@ pub struct MqttSubscription {
     /// A shared one begins with `$share/GROUP/`.
     pub filter: String,
     pub qos: u8,
+    /// The connected user lacks a right to it, so it delivers nothing. Never set while the client is away.
+    #[serde(default)]
+    pub is_suspended: bool,
 }

@@ -354,17 +354,42 @@ impl Connection {
         subscriptions: Option<Vec<Subscription>>,
         in_flight: Option<InFlight>,
     ) -> Result<(), End> {
+        match self.ask_to_save(subscriptions, in_flight).await {
+            Reply::Done => Ok(()),
+            Reply::Full => Err(End::sessions_full()),
+            _ => Err(End::evicted(true)),
+        }
+    }
+
+    /// Lets the admin API show which subscriptions are suspended. The connection goes on if the coordinator has no room.
+    async fn save_suspensions(&self) -> Result<(), End> {
+        if !self.mqtt.stores_session_details() {
+            return Ok(());
+        }
+        let subscriptions = self.subscriptions.all.clone();
+        match self.ask_to_save(Some(subscriptions), None).await {
+            Reply::Done | Reply::Full => Ok(()),
+            _ => Err(End::evicted(true)),
+        }
+    }
+
+    async fn ask_to_save(
+        &self,
+        mut subscriptions: Option<Vec<Subscription>>,
+        in_flight: Option<InFlight>,
+    ) -> Reply {
+        if !self.mqtt.stores_session_details() {
+            for subscription in subscriptions.iter_mut().flatten() {
+                subscription.is_suspended = false;
+            }
+        }
         let command = Command::Save {
             connection: self.number,
             subscriptions,
             in_flight,
             user: self.recorded_user(),
         };
-        match self.mqtt.sessions.ask(&self.key, command).await {
-            Reply::Done => Ok(()),
-            Reply::Full => Err(End::sessions_full()),
-            _ => Err(End::evicted(true)),
-        }
+        self.mqtt.sessions.ask(&self.key, command).await
     }
 
     async fn wait(&mut self, has_more: bool) -> Woken {

@@ -30,7 +30,8 @@ pub(crate) struct Subscription {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) id: Option<u32>,
     /// The connection's user has no right to it. It keeps its binding, and delivers nothing.
-    #[serde(skip)]
+    /// It is stored from level 11 on, only to be shown. Each connection decides it again.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_suspended: bool,
 }
 

@@ -85,11 +85,13 @@ impl Connection {
         } else {
             Standing::Unknown
         };
-        self.suspend_denied(&mut subscriptions, standing)?;
+        let has_changed = self.suspend_denied(&mut subscriptions, standing)?;
         self.subscriptions = Subscriptions::new(&self.client_id, true, subscriptions);
         if !was_recorded && !self.subscriptions.all.is_empty() {
             self.save(Some(self.subscriptions.all.clone()), None)
                 .await?;
+        } else if has_changed {
+            self.save_suspensions().await?;
         }
         let releases;
         (self.outbound, releases) =
@@ -200,22 +202,24 @@ impl Connection {
         }
     }
 
+    /// Returns whether a suspension has begun or ended.
+    ///
     /// Fails with the first denial if the client may not resume the session without those subscriptions.
     fn suspend_denied(
         &self,
         subscriptions: &mut [Subscription],
         standing: Standing,
-    ) -> Result<(), Violation> {
-        let mut first = None;
+    ) -> Result<bool, Violation> {
+        let (mut first, mut has_changed) = (None, false);
         for subscription in &mut *subscriptions {
-            if let Err(denied) = self.may_resume(subscription) {
-                subscription.is_suspended = true;
-                first.get_or_insert(denied);
-            }
+            let denied = self.may_resume(subscription).err();
+            has_changed |= subscription.is_suspended != denied.is_some();
+            subscription.is_suspended = denied.is_some();
+            first = first.or(denied);
         }
         match first.filter(|_| !standing.admits(subscriptions)) {
             Some(denied) => Err(violation(denied)),
-            None => Ok(()),
+            None => Ok(has_changed),
         }
     }
 

@@ -309,11 +309,12 @@ impl Connection {
     }
 
     /// The user has got the rights to these suspended subscriptions back.
-    async fn reinstate(&mut self, mut subscriptions: Vec<Subscription>) -> Result<(), Violation> {
+    async fn reinstate(&mut self, mut subscriptions: Vec<Subscription>) -> Result<(), End> {
         for subscription in &mut subscriptions {
             subscription.is_suspended = false;
             self.subscriptions.insert(subscription.clone());
         }
-        self.provide(&subscriptions).await
+        self.provide(&subscriptions).await?;
+        self.save_suspensions().await
     }
 }

@@ -130,10 +130,18 @@ fn summary(sessions: &[MqttSessionSummary]) -> Table<6> {
     table
 }
 
-fn subscriptions(session: &MqttSession) -> Table<2> {
-    let mut table = Table::new(["FILTER", "QOS"]);
+fn subscriptions(session: &MqttSession) -> Table<3> {
+    let mut table = Table::new(["FILTER", "QOS", "STATE"]);
     for subscription in &session.subscriptions {
-        table.row([subscription.filter.clone(), subscription.qos.to_string()]);
+        let state = match subscription.is_suspended {
+            true => "suspended: its user lacks the right",
+            false => "active",
+        };
+        table.row([
+            subscription.filter.clone(),
+            subscription.qos.to_string(),
+            state.to_owned(),
+        ]);
     }
     table
 }

@@ -1,7 +1,7 @@
 //! MQTT sessions. The name of a session's queue stands for it, as it does for a client: `read` shows the session, and
 //! `configure` ends it. A user with the tag `monitoring` sees all sessions of its virtual hosts, as it sees all connections.
 
-use api::admin::{MqttSession, MqttSessionPage, MqttSessionSummary};
+use api::admin::{MqttSession, MqttSessionPage, MqttSessionSummary, MqttSubscription};
 use api::mqtt::session_queue;
 use axum::http::Method;
 use machine::access::acl::Operation;
@@ -43,7 +43,7 @@ pub(crate) fn show(visit: &Visit) -> Result<Page> {
         .with("Waiting messages", known(summary.messages, count))
         .with("Queue", visit.exists(queue).then(|| queue.span()));
     let subscriptions: Block = match summary.subscription_count {
-        Some(_) => Table::new(&["Filter", ">QoS"])
+        Some(_) => Table::new(&["Filter", ">QoS", "State"])
             .page(
                 visit,
                 "subscriptions",
@@ -51,7 +51,8 @@ pub(crate) fn show(visit: &Visit) -> Result<Page> {
                 |subscription| {
                     row![
                         Span::code(&subscription.filter),
-                        subscription.qos.to_string()
+                        subscription.qos.to_string(),
+                        state(subscription)
                     ]
                 },
             )
@@ -188,6 +189,13 @@ fn connection(session: &MqttSessionSummary) -> Span {
         || Span::muted("no"),
         |broker| Span::whole(format!("to broker {broker}")),
     )
+}
+
+fn state(subscription: &MqttSubscription) -> Span {
+    match subscription.is_suspended {
+        true => Span::badge(Tone::Warning, "suspended: its user lacks the right"),
+        false => Span::muted("active"),
+    }
 }
 
 fn expiry(session: &MqttSessionSummary) -> Span {

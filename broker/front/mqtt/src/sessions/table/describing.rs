@@ -38,14 +38,14 @@ impl Table {
             .get(key)
             .filter(|session| !self.has_expired(session, now_ms))?;
         let subscriptions: Vec<Subscription> = decode(&session.subscriptions).unwrap_or_default();
-        let described = |Subscription {
-                             filter, group, qos, ..
-                         }| MqttSubscription {
-            filter: match group {
-                Some(group) => format!("$share/{group}/{filter}"),
-                None => filter.into(),
+        let described = |stored: Subscription| MqttSubscription {
+            filter: match stored.group {
+                Some(group) => format!("$share/{group}/{}", stored.filter),
+                None => stored.filter.into(),
             },
-            qos,
+            qos: stored.qos,
+            // Without a connection the messages wait, and the next connection decides.
+            is_suspended: stored.is_suspended && session.head.owner.is_some(),
         };
         Some(MqttSession {
             summary: summary(key, session),
