@@ -76,7 +76,8 @@ class FromMillrace(LinkCase):
 
         cluster.produce("orders", [b"10"])
         self.assertEqual(source.values("orders"), numbered(0, 11))
-        cluster.millrace("link", "promote", "old", "ord*")
+        self.assertIn("Promoted 1 topic.", cluster.millrace("link", "promote", "old", "ord*"))
+        self.assertIn("No topic was left to promote.", cluster.millrace("link", "promote", "old", "ord*"))
         cluster.produce("orders", [b"11"])
         self.assertEqual((source.values("orders"), cluster.values("orders")), (numbered(0, 11), numbered(0, 12)))
 

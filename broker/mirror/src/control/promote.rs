@@ -32,6 +32,17 @@ fn not_logged(why: String) -> Vec<LinkFinding> {
     )]
 }
 
+/// `count` leaves out the topics that were promoted before.
+fn promoted(count: usize) -> String {
+    match count {
+        0 => "No topic was left to promote. Producers write here.".to_owned(),
+        _ => format!(
+            "Promoted {}. Producers write here now.",
+            counted(count, "topic")
+        ),
+    }
+}
+
 impl Control {
     pub(super) async fn promote(
         &self,
@@ -40,7 +51,8 @@ impl Control {
         selection: &LinkSelection,
     ) -> LinkReport {
         let (chosen, mut findings) = member::chosen(&self.metadata.image(), link, selection);
-        if findings.is_empty() && !chosen.iter().all(Member::is_promoted) {
+        let unpromoted = chosen.iter().filter(|of| !of.is_promoted()).count();
+        if findings.is_empty() && unpromoted > 0 {
             let outcome = self.try_promotion(link, watch, &chosen).await;
             findings = outcome.unwrap_or_else(|findings| findings);
             drop(self.resume(&chosen).await);
@@ -53,14 +65,10 @@ impl Control {
             }
         }
         self.end_import().await;
-        let done = format!(
-            "Promoted {}. Producers write here now.",
-            counted(chosen.len(), "topic")
-        );
         report(
             names(&chosen),
             findings,
-            &done,
+            &promoted(unpromoted),
             "Nothing was promoted, and the mirrors go on following.",
         )
     }
