@@ -14,8 +14,7 @@ impl Security {
             return Author::clone(author);
         }
         let account = if login.is_stored() {
-            let created_at = self.image().security.created_at.get(&*login.name).copied();
-            Account::Stored { created_at }
+            self.image().security.stored_account(&login.name)
         } else if login.is_trusted() {
             Account::UsersFile
         } else {
@@ -59,15 +58,9 @@ impl Security {
         let (name, image) = (&*author.name, self.image());
         let present = Login::of(&image, name, Proof::Password);
         let is_in_file = || file.iter().any(|(user, _)| user == name);
-        let created_now = image.security.created_at.get(name).copied();
         let login = match author.account {
-            // A restore forgets when users were created.
-            Account::Stored { created_at }
-                if present.is_stored() && (created_now.is_none() || created_now == created_at) =>
-            {
-                present
-            }
-            Account::UsersFile if present.is_stored() => present,
+            _ if image.security.has_successor(author) => return Err(deleted(author)),
+            Account::Stored { .. } | Account::UsersFile if present.is_stored() => present,
             Account::UsersFile if !image.users.contains_key(name) && is_in_file() => {
                 Login::trusted(name)
             }

@@ -8,7 +8,7 @@ mod tests;
 
 use std::sync::Arc;
 
-use imbl::OrdMap;
+use imbl::{OrdMap, OrdSet};
 use model::BrokerId;
 use serde::{Deserialize, Serialize};
 
@@ -22,6 +22,9 @@ pub use session::{Session, Sessions};
 
 /// From this level on the requests may be logged.
 pub const LEVEL: super::feature::Level = super::feature::Level(9);
+
+/// From this level on the metadata tell an author from a later user of its name, also after a restore.
+pub(super) const SUCCESSORS_LEVEL: super::feature::Level = super::feature::Level(11);
 
 /// Delegation tokens in one cluster.
 pub const TOKENS_MAX: usize = 10_000;
@@ -40,6 +43,12 @@ pub struct Security {
     /// The log index at which each user was created, from level 10 on. It tells a user from a deleted one of the same name.
     #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
     pub created_at: OrdMap<Arc<str>, u64>,
+    /// The same for the users that a restore has brought, as indexes of an earlier cluster's log. Needs level 11.
+    #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
+    pub restored_created_at: OrdMap<Arc<str>, u64>,
+    /// The stored users that have the name of a deleted user of the users file. Needs level 11.
+    #[serde(default, skip_serializing_if = "OrdSet::is_empty")]
+    pub successors: OrdSet<Arc<str>>,
 }
 
 /// The address of one Kafka listener of a broker.
@@ -96,6 +105,24 @@ impl Security {
         *self == Self::default()
     }
 
+    /// The account of a stored user, as an author records it.
+    pub fn stored_account(&self, user: &str) -> AuthorAccount {
+        let restored = || self.restored_created_at.get(user);
+        let created_at = self.created_at.get(user).or_else(restored).copied();
+        AuthorAccount::Stored { created_at }
+    }
+
+    /// Whether the stored user with the author's name was created after the author was deleted.
+    pub fn has_successor(&self, author: &Author) -> bool {
+        match (author.account, self.stored_account(&author.name)) {
+            (AuthorAccount::UsersFile, _) => self.successors.contains(&*author.name),
+            // A restore below level 11 forgets when users were created.
+            (_, AuthorAccount::Stored { created_at: None }) => false,
+            (AuthorAccount::Stored { .. }, present) => present != author.account,
+            (AuthorAccount::Named | AuthorAccount::Broker, _) => false,
+        }
+    }
+
     /// The credentials of a user must not outlive the password that they belong to.
     pub(super) fn forget_credentials(&mut self, user: &str) {
         if self.credentials.contains_key(user) {
@@ -107,6 +134,8 @@ impl Security {
     pub(super) fn forget_user(&mut self, user: &str) {
         self.forget_credentials(user);
         self.created_at.remove(user);
+        self.restored_created_at.remove(user);
+        self.successors.remove(user);
         let principal = principal_of(user);
         self.drop_tokens(|token| *token.owner == principal);
         self.sessions.close_all(|session| *session.user == *user);

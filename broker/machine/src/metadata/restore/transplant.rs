@@ -11,7 +11,7 @@ use super::super::archive::Archive;
 use super::super::command::Command;
 use super::super::image::{ConfigResource, Image, Partition, Queue, QueueKind, Topic};
 use super::super::owner::Owner;
-use super::super::security::Sessions;
+use super::super::security::{SUCCESSORS_LEVEL, Sessions};
 use super::super::shard::Shard;
 use super::super::topology::{self, SHARD_REPLICAS_MAX};
 use super::super::{partition, recovery};
@@ -45,7 +45,10 @@ pub fn transplant(parent: &Image, own: &Image, brokers: &[BrokerId]) -> Image {
     }
     image.security.sessions = Sessions::default();
     // These are indexes of the parent's log. They would revoke every login.
-    image.security.created_at.clear();
+    let created_at = std::mem::take(&mut image.security.created_at);
+    if image.level >= SUCCESSORS_LEVEL {
+        image.security.restored_created_at.extend(created_at);
+    }
     drop_local_configs(&mut image);
     release_owners(&mut image);
     drop_unfilled_queues(&mut image, parent);

@@ -44,7 +44,7 @@ pub struct Mandate {
     /// An authorizer did not check the request. It counts on a broker that lacks the listener.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_exempt: bool,
-    /// Set in the mandate of a fed queue. `author` alone cannot tell a later user of its name after a restore.
+    /// Set in the mandate of a fed queue. `author` alone cannot tell every later user of its name.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_author_deleted: bool,
     /// The groups of the author's token, as principals. They outlast the token, and so do its tags and scopes.

@@ -4,7 +4,7 @@ use super::super::command::StreamTopic;
 use super::super::feature::Level;
 use super::super::image::Queue;
 use super::super::owner::{Kind, Owned, Owner};
-use super::super::security::{AuthorAccount, Mandate, Request};
+use super::super::security::{Author, AuthorAccount, Mandate, Request};
 use super::super::topology::{SOURCE_TOPIC, feed};
 use super::super::user::{TopicPermission, User};
 use super::*;
@@ -152,6 +152,54 @@ fn each_deletion_of_a_user_ends_its_mandates_for_good() {
             super::super::restore::transplant(&cluster.image, &cluster.image, &[BrokerId(0)]);
         let mandate = feed::mandate(&image, queue(&image)).unwrap();
         assert_eq!(mandate.is_author_deleted, is_ended, "{shown}");
+    }
+}
+
+fn ann(account: AuthorAccount) -> Author {
+    Author {
+        account,
+        ..Author::broker("ann")
+    }
+}
+
+fn create_ann(cluster: &mut Cluster) -> Author {
+    cluster.image.index += 1;
+    cluster.apply(Command::PutUser(User::named("ann")));
+    ann(cluster.image.security.stored_account("ann"))
+}
+
+#[test]
+fn a_restore_tells_an_author_from_a_later_user_of_its_name() {
+    let restored = |image: &Image| super::super::restore::transplant(image, image, &[BrokerId(0)]);
+    for (level, is_told) in [(Level(10), false), (Level(11), true)] {
+        let mut cluster = cluster(level);
+        let first = create_ann(&mut cluster);
+        cluster.apply(Command::Security(Request::user_deletion("ann", false)));
+        let second = create_ann(&mut cluster);
+        assert!(cluster.image.security.has_successor(&first));
+
+        cluster.image = restored(&restored(&cluster.image));
+        let security = &cluster.image.security;
+        assert_eq!(security.has_successor(&first), is_told);
+        assert!(!security.has_successor(&second));
+        assert!(!security.has_successor(&ann(security.stored_account("ann"))));
+
+        cluster.apply(Command::Security(Request::user_deletion("ann", false)));
+        assert!(cluster.image.security.restored_created_at.is_empty());
+    }
+}
+
+#[test]
+fn a_stored_user_continues_a_user_of_the_file_unless_that_was_deleted() {
+    let author = ann(AuthorAccount::UsersFile);
+    for (level, is_told) in [(Level(10), false), (Level(11), true)] {
+        let mut cluster = cluster(level);
+        create_ann(&mut cluster);
+        assert!(!cluster.image.security.has_successor(&author));
+        cluster.apply(Command::Security(Request::user_deletion("ann", true)));
+        let successor = create_ann(&mut cluster);
+        assert_eq!(cluster.image.security.has_successor(&author), is_told);
+        assert!(!cluster.image.security.has_successor(&successor));
     }
 }
 
