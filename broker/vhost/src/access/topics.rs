@@ -138,7 +138,9 @@ impl Client {
         access
             .permissions
             .report_denial(&format!("{operation:?}"), &resource);
-        Err(self.denial(action, what))
+        let mut denied = self.denial(action, what);
+        denied.advice = format!("; it needs the ACL {operation:?} on that Kafka topic");
+        Err(denied)
     }
 
     /// In any virtual host.
