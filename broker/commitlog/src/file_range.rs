@@ -7,7 +7,7 @@
 use std::{
     fs::File,
     io,
-    os::{fd::BorrowedFd, unix::fs::FileExt},
+    os::fd::BorrowedFd,
     sync::{
         Arc,
         atomic::{AtomicBool, AtomicUsize, Ordering},
@@ -145,8 +145,10 @@ impl FileRange {
         let mut bytes = vec![0; self.0.len];
         let checked = &opened.segment.checked;
         checked.before_read(&opened.file, self.0.position, self.0.len);
-        let read = opened.file.read_exact_at(&mut bytes, self.0.position);
-        read.map_err(failed)?;
+        let read = crate::segment::scan::read_in_pieces(&opened.file, &mut bytes, self.0.position);
+        if read.map_err(failed)? < bytes.len() {
+            return Err(failed(io::ErrorKind::UnexpectedEof.into()));
+        }
         let bytes = Bytes::from(bytes);
         let is_intact = batch::split(bytes.clone())
             .is_ok_and(|batches| batches.iter().all(|batch| batch.verify_crc().is_ok()));

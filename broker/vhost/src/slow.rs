@@ -19,6 +19,12 @@ const SMALL_BYTES: usize = 16 << 10;
 /// Bytes that are claimed ahead of what has come.
 const STEP_BYTES: usize = 256 << 10;
 
+/// The cause, if [`Pace::too_slow`] has ended the connection for the broker's memory. The front tells it to the client.
+pub fn refusal(error: &io::Error) -> Option<String> {
+    let exhausted: &broker_runtime::memory::Exhausted = error.get_ref()?.downcast_ref()?;
+    Some(exhausted.to_string())
+}
+
 /// The frames and messages of one connection that have not come whole, and how its client takes the output.
 pub struct Pace {
     bytes: usize,

@@ -1,6 +1,6 @@
 //! The bytes of a segment that a reader looks for batches in, and the memory that they are read into.
 
-use std::{fs::File, io, os::unix::fs::FileExt, sync::Arc};
+use std::{fs::File, io, sync::Arc};
 
 use bytes::Bytes;
 use model::{Offset, batch::Invalid};
@@ -74,15 +74,7 @@ fn read_into_buffer(
 ) -> io::Result<Bytes> {
     segment.checked.before_read(file, position, len);
     let mut buffer = Buffer::new(len, buffers);
-    let mut filled = 0;
-    while filled < len {
-        let rest = buffer.memory().get_mut(filled..len).unwrap_or_default();
-        match file.read_at(rest, position + filled as u64) {
-            Ok(0) => break,
-            Ok(read) => filled += read,
-            Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
-            Err(error) => return Err(error),
-        }
-    }
+    let into = buffer.memory().get_mut(..len).unwrap_or_default();
+    let filled = scan::read_in_pieces(file, into, position)?;
     Ok(buffer.freeze(0, filled))
 }

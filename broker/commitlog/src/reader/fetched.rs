@@ -139,8 +139,11 @@ impl Fetched {
                 let range = opened.into_range(run.position, &run.bytes, run.next);
                 self.files.push(range);
             }
-            Some(_) => self.batches.push(Bytes::copy_from_slice(&run.bytes)),
-            None => self.batches.push(run.into_kept()),
+            // A larger run has a buffer of its own.
+            Some(_) if run.bytes.len() <= crate::buffers::BUFFER_BYTES => {
+                self.batches.push(Bytes::copy_from_slice(&run.bytes));
+            }
+            _ => self.batches.push(run.into_kept()),
         }
     }
 }

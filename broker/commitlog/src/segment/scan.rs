@@ -19,12 +19,41 @@ pub(crate) struct End {
     pub fault: Option<Invalid>,
 }
 
+/// The kernel pins the cached pages of one read, up to 62 MiB of them. A container's limit cannot reclaim those.
+const PIECE_BYTES: usize = 4 << 20;
+
+/// Returns the bytes that were read: fewer than `into` has only at the end of the file.
+pub(crate) fn read_in_pieces(
+    file: &std::fs::File,
+    into: &mut [u8],
+    position: u64,
+) -> std::io::Result<usize> {
+    let mut filled = 0;
+    while filled < into.len() {
+        let end = into.len().min(filled + PIECE_BYTES);
+        let piece = into.get_mut(filled..end).unwrap_or_default();
+        match file.read_at(piece, position + filled as u64) {
+            Ok(0) => break,
+            Ok(read) => filled += read,
+            Err(error) if error.kind() == std::io::ErrorKind::Interrupted => {}
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(filled)
+}
+
 /// Up to `len` bytes at `position`: fewer only at the end of what is published.
 pub(crate) fn read_at(segment: &Arc<Segment>, position: u64, len: usize) -> Result<Bytes, Error> {
     let available = segment.size().saturating_sub(position);
     let len = len.min(usize::try_from(available).unwrap_or(usize::MAX));
     let file = segment.file()?;
     segment.checked.before_read(&file, position, len);
+    if len > PIECE_BYTES {
+        let mut bytes = vec![0; len];
+        let filled = read_in_pieces(&file, &mut bytes, position);
+        bytes.truncate(filled.map_err(|e| Error::io("read", segment.path())(e))?);
+        return Ok(Bytes::from(bytes));
+    }
     let mut bytes = Vec::with_capacity(len);
     while bytes.len() < len {
         let wanted = len - bytes.len();

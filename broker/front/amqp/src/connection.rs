@@ -357,7 +357,11 @@ impl Connection {
                 Woken::Capacity => {}
                 Woken::Deadline => {
                     if let Some(error) = self.pace.too_slow(&self.client.front) {
-                        return Err(error);
+                        let cause =
+                            broker_vhost::slow::refusal(&error).filter(|_| !self.is_ending());
+                        let refusal = Exception::new(ReplyCode::ResourceError, cause.ok_or(error)?);
+                        self.wire.fail(0, refusal);
+                        continue;
                     }
                     if !self.listens() {
                         // A client that is not listened to cannot show that it lives.

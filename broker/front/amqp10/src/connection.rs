@@ -325,7 +325,7 @@ impl Connection {
         let now = Instant::now();
         let is_due = |deadline: Option<Instant>| deadline.is_some_and(|at| at <= now);
         if let Some(error) = self.pace.too_slow(&self.cx.client.front) {
-            return Err(End::Lost(error));
+            return Err(error.into());
         }
         if is_due(self.close_by) {
             return Err(End::ByClient);

@@ -130,7 +130,10 @@ impl From<Error> for End {
 
 impl From<io::Error> for End {
     fn from(error: io::Error) -> Self {
-        Self::Lost(error)
+        match broker_vhost::slow::refusal(&error) {
+            Some(cause) => Error::coded(amqp_wire::ReplyCode::ResourceError, cause).into(),
+            None => Self::Lost(error),
+        }
     }
 }
 

@@ -43,7 +43,7 @@ impl Level {
         levels.into_iter().find(holds).unwrap_or(Self::Ample)
     }
 
-    /// What is left of a bound on senders. It is never nothing, so small clients go on at every level.
+    /// A bound on senders at this level. It is never 0, so small clients go on at every level.
     #[inline]
     pub fn bound(self, bytes_max: usize) -> usize {
         match self {
@@ -53,7 +53,7 @@ impl Level {
         }
     }
 
-    /// What is left of the bound of a cache.
+    /// The bound of a cache at this level.
     #[inline]
     pub fn cache_bound(self, bytes_max: usize) -> usize {
         match self {

@@ -107,6 +107,9 @@ impl From<Error> for End {
 
 impl From<io::Error> for End {
     fn from(error: io::Error) -> Self {
-        Self::Lost(error)
+        match broker_vhost::slow::refusal(&error) {
+            Some(cause) => Self::Error(Condition::ResourceLimitExceeded.because(cause)),
+            None => Self::Lost(error),
+        }
     }
 }

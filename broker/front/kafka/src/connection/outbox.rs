@@ -233,8 +233,17 @@ fn leading_bytes<'a, 'b>(
 }
 
 async fn load(range: FileRange, readers: Pool) -> io::Result<Bytes> {
-    let loaded = readers.run(move || range.load()).await;
-    loaded.ok_or(io::ErrorKind::Interrupted)?.map_err(|error| {
+    use broker_runtime::memory::{LARGE_BYTES, PROCESS};
+    let loading = readers.run(move || {
+        let bytes = range.size_bytes();
+        let reservation = (bytes >= LARGE_BYTES).then(|| PROCESS.reserve_or_refuse(bytes));
+        let reservation = reservation.transpose().map_err(io::Error::other)?;
+        let loaded = range.load();
+        reservation.into_iter().for_each(|held| held.keep(bytes));
+        io::Result::Ok(loaded)
+    });
+    let loaded = loading.await.ok_or(io::ErrorKind::Interrupted)??;
+    loaded.map_err(|error| {
         tracing::warn!(
             error = &error as &dyn std::error::Error,
             "batches of a fetch response cannot be read again; the connection is closed"

@@ -11,7 +11,7 @@ use super::watched::{Terms, Watched};
 /// What a fetch may read at least, if it asks for as much, however little room there is for replies.
 const ROOM_MIN_BYTES: usize = 1 << 20;
 
-/// What a fetch may read without room.
+/// A fetch may read this much without room.
 const NEWEST_BYTES_MAX: usize = 64 << 10;
 
 /// Part of the free room that one fetch may read, so that no few of them take all of it.

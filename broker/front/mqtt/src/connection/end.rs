@@ -68,7 +68,10 @@ impl From<Violation> for End {
 
 impl From<io::Error> for End {
     fn from(error: io::Error) -> Self {
-        Self::Lost(error)
+        match broker_vhost::slow::refusal(&error) {
+            Some(cause) => Self::refused(Reason::SERVER_BUSY, cause),
+            None => Self::Lost(error),
+        }
     }
 }
 
