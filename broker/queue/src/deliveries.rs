@@ -1,6 +1,6 @@
 //! The memory of the deliveries that are on their way to sockets, and the allowances for more.
 //!
-//! Backlogs and large messages take at most half of the queues' memory, so slow consumers do not block publishers.
+//! Backlogs and large messages stay below the bound at which publishers wait.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -17,7 +17,7 @@ const OVERDUE_MS: i64 = 10_000;
 
 /// A read for a client reserves the default size of the largest message.
 pub(crate) const READ_BYTES_MAX: usize = 16 << 20;
-const BYTES_MIN: usize = 2 * READ_BYTES_MAX;
+const BYTES_MIN: usize = 4 * READ_BYTES_MAX;
 const STEP_BYTES_MAX: usize = 64 << 20;
 
 #[derive(Debug)]
@@ -56,7 +56,7 @@ impl Deliveries {
         Arc::new(Self {
             bytes: AtomicUsize::new(0),
             outbound_bytes: AtomicUsize::new(0),
-            bytes_max: (queue_bytes_max / 2).max(BYTES_MIN),
+            bytes_max: queue_bytes_max.max(BYTES_MIN),
             memory,
             line: Mutex::default(),
         })
@@ -84,7 +84,13 @@ impl Deliveries {
     /// An allowance of at least `wanted` bytes, for a host that has waited `since_ms`. The host counts what it uses.
     pub(crate) fn allow(&self, wanted: u64, since_ms: i64, now_ms: i64) -> Option<u64> {
         let (bytes, level) = (self.bytes.load(Ordering::Relaxed), self.memory.level());
-        let allowance = wanted.max(self.step_bytes() as u64);
+        let bytes_max = match level {
+            // Nine tenths of the queues' bound disconnect a consumer that is only busy.
+            Level::Ample => self.bytes_max / 8 * 7,
+            _ => level.bound(self.bytes_max / 2),
+        };
+        let free = bytes_max.saturating_sub(bytes);
+        let allowance = wanted.max(self.step_bytes().min(free) as u64);
         let is_idle = bytes < self.step_bytes();
         let mut line = self.line.lock();
         if line
@@ -93,7 +99,7 @@ impl Deliveries {
         {
             return is_idle.then_some(allowance);
         }
-        if !is_idle && bytes as u64 + allowance > level.bound(self.bytes_max) as u64 {
+        if !is_idle && wanted > free as u64 {
             let is_overdue = now_ms - since_ms.max(line.last_overdue_ms) >= OVERDUE_MS;
             if !is_overdue || level == Level::Exhausted {
                 line.first = Some(Waiter {
@@ -108,10 +114,6 @@ impl Deliveries {
         Some(allowance)
     }
 
-    pub(crate) fn is_awaited(&self, now_ms: i64) -> bool {
-        self.line.lock().first(now_ms).is_some()
-    }
-
     /// Whether another broker should wait before it sends more. Two brokers must not wait for each other.
     pub(crate) fn is_overfull(&self) -> bool {
         let [all, outbound] =
@@ -120,7 +122,7 @@ impl Deliveries {
     }
 
     fn step_bytes(&self) -> usize {
-        (self.bytes_max / 8).min(STEP_BYTES_MAX)
+        (self.bytes_max / 16).min(STEP_BYTES_MAX)
     }
 }
 
@@ -156,21 +158,20 @@ mod tests {
     #[test]
     fn the_longest_waiter_goes_first_when_its_message_fits() {
         let (deliveries, _) = deliveries();
-        let _slow = deliveries.count(40 * MIB);
+        let _slow = deliveries.count(88 * MIB);
         let written = deliveries.count(10 * MIB);
         assert_eq!(deliveries.allow(1, 0, 0), Some(8 << 20));
         assert_eq!(deliveries.allow(LARGE, 1, 1), None);
-        assert!(deliveries.is_awaited(2));
         assert_eq!(deliveries.allow(1, 2, 2), None);
         drop(written);
         assert_eq!(deliveries.allow(LARGE, 1, 3), Some(LARGE));
-        assert!(deliveries.allow(1, 2, 4).is_some() && !deliveries.is_awaited(4));
+        assert!(deliveries.allow(1, 2, 4).is_some());
     }
 
     #[test]
     fn holders_that_never_finish_delay_a_backlog_and_do_not_stop_it() {
         let (deliveries, _) = deliveries();
-        let _stuck = deliveries.count(64 * MIB);
+        let _stuck = deliveries.count(112 * MIB);
         let times = [OVERDUE_MS - 1, OVERDUE_MS, OVERDUE_MS + 1, 2 * OVERDUE_MS];
         let granted = times.map(|now_ms| deliveries.allow(LARGE, 0, now_ms).is_some());
         assert_eq!(granted, [false, true, false, true]);

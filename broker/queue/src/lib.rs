@@ -361,9 +361,7 @@ impl Queues {
     /// Whether other clients wait for the memory that stalled consumers hold.
     pub fn needs_memory(&self) -> bool {
         use broker_runtime::memory::{Level, PROCESS};
-        self.is_short_of_memory()
-            || PROCESS.level() >= Level::Short
-            || self.links.budget().deliveries.is_awaited(host::now_ms())
+        self.is_short_of_memory() || PROCESS.level() >= Level::Short
     }
 
     /// This broker is, also by the space that its shards will need.

@@ -3,6 +3,7 @@
 import contextlib
 import itertools
 import json
+import signal
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
@@ -46,6 +47,18 @@ class FromMillrace(LinkCase):
             source.topic(topic)
             source.produce(topic, numbered(0, 10))
         return source
+
+    def test_a_new_controller_that_has_not_reached_the_source_reports_no_first_copy(self) -> None:
+        source, cluster = self.source("orders"), self.target()
+        link = Link(cluster, "old", kafka_spec(source)).put()
+        link.await_state("following")
+        hanging = source.running().process
+        hanging.send_signal(signal.SIGSTOP)
+        self.addCleanup(hanging.send_signal, signal.SIGCONT)
+        cluster.running().restart(is_killed=False)
+        states: list[str] = []
+        link.await_status("unreachable", lambda status: states.append(status["state"]) or "unreachable" in states)
+        self.assertNotIn("copying", states)
 
     def test_a_move_with_every_verb(self) -> None:
         source, cluster = self.source("orders", "audit"), self.target()

@@ -95,7 +95,10 @@ impl Observed {
                 format!("Copying has stopped for {}.", listed(stopped)),
             ),
             None => (
-                LinkState::Copying,
+                // An earlier controller has seen the source, so the first copy may be complete.
+                link.source_id
+                    .as_ref()
+                    .map_or(LinkState::Copying, |_| LinkState::Unknown),
                 "The source has not been observed yet.".to_owned(),
             ),
             Some((_, catalog)) if !catalog.is_cluster(link.source_id.as_deref()) => (

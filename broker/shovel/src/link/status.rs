@@ -86,8 +86,15 @@ fn status(of: &Linked, observed: &Observed, vhosts: &Vhosts) -> LinkStatus {
             }
             None => message(state, remaining),
         };
+    // An earlier controller has seen the source, so the first copy may be complete.
+    let is_unknown =
+        state == LinkState::Copying && observed.at_ms.is_none() && of.link.source_id.is_some();
     LinkStatus {
-        state,
+        state: if is_unknown {
+            LinkState::Unknown
+        } else {
+            state
+        },
         message: finding::sentence(&message),
         source_id: of.link.source_id.as_deref().map(str::to_owned),
         lag_seconds: lags.into_iter().flatten().reduce(f64::max),

@@ -20,6 +20,10 @@ async fn a_backlog_waits_for_memory_and_then_for_its_consumer() {
         let of_others = broker.queues.links.budget().deliveries.count(1 << 50);
         client.consume(&queue, 0).await;
         assert_eq!(client.session.stats(&queue).await.unwrap().unacked, 0);
+        assert!(
+            !broker.queues.needs_memory(),
+            "a waiting backlog evicts no busy consumer"
+        );
 
         drop(of_others);
         let mut unacked = 0;
