@@ -173,7 +173,9 @@ impl Tail {
         if self.batches.is_empty() {
             self.budget.logs.fetch_add(1, Ordering::Relaxed);
         }
-        let bytes = if self.budget.logs.load(Ordering::Relaxed) > SHARING_LOGS_MAX {
+        // A batch above the log's bound is dropped below.
+        let is_kept = bytes.len() <= self.bytes_max;
+        let bytes = if is_kept && self.budget.logs.load(Ordering::Relaxed) > SHARING_LOGS_MAX {
             Bytes::copy_from_slice(&bytes)
         } else {
             bytes

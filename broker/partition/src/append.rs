@@ -280,6 +280,10 @@ impl Unchecked {
         })
     }
 
+    pub(super) fn size_bytes(&self) -> usize {
+        self.batch.bytes.len()
+    }
+
     /// Walks the records if that is quickly done; `None` when it takes longer than a thread of the
     /// runtime should be held up.
     pub(super) fn walk_here(&self) -> Option<Result<Checked, AppendError>> {

@@ -1,5 +1,6 @@
 #![allow(clippy::unwrap_used, clippy::indexing_slicing)]
 
+use std::os::unix::fs::FileExt as _;
 use std::{
     io::Read,
     net::{TcpListener, TcpStream},

@@ -2,13 +2,14 @@
 
 use std::time::Duration;
 
+use broker_runtime::memory::{LARGE_BYTES, PROCESS};
 use model::Epoch;
 use model::batch::{Batch, Header};
 use tokio::sync::oneshot;
 use tokio::time::{Instant, timeout_at};
 
 use super::{Handle, Role};
-use crate::append::{Append, AppendError, Unchecked, stale};
+use crate::append::{Append, AppendError, Checked, Unchecked, stale};
 use crate::driver::Job;
 use crate::inspect::Inspector;
 use crate::key_versions::{Offered, VersionCheck};
@@ -24,6 +25,23 @@ pub(super) struct Passed {
     pub(super) log_append_time: Option<i64>,
     /// The verdict holds only in this leader epoch.
     pub(super) judged_in: Option<Epoch>,
+}
+
+/// The driver writes offsets into the batch, so it needs a copy of the request's bytes. A large one is made here, within the budget.
+fn stamp_large(
+    unchecked: Unchecked,
+    checked: Checked,
+) -> Result<(Batch, Option<i64>), AppendError> {
+    let bytes = unchecked.size_bytes();
+    let reservation = PROCESS
+        .reserve_or_refuse(bytes)
+        .map_err(AppendError::Memory)?;
+    let (mut batch, log_append_time) = unchecked.stamp(checked)?;
+    if !batch.bytes.is_unique() {
+        batch.bytes = bytes::Bytes::copy_from_slice(&batch.bytes);
+    }
+    reservation.keep(bytes);
+    Ok((batch, log_append_time))
 }
 
 impl Handle {
@@ -42,7 +60,15 @@ impl Handle {
             }
         };
         let (is_unjudged, versions) = (checked.is_unjudged, checked.versions.take());
-        let (batch, log_append_time) = unchecked.stamp(checked)?;
+        let is_large = append.batches.len() >= LARGE_BYTES && append.origin.is_client();
+        let (batch, log_append_time) = if is_large {
+            let stamped = self.0.inflaters.run(|| stamp_large(unchecked, checked));
+            Box::pin(stamped)
+                .await
+                .unwrap_or(Err(AppendError::Stopping))?
+        } else {
+            unchecked.stamp(checked)?
+        };
         let judged_in = match versions {
             _ if is_unjudged => Some(UNJUDGED),
             Some(versions) => {
