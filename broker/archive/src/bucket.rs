@@ -20,6 +20,7 @@ use crate::{Error, Location};
 mod health;
 mod keys;
 mod provider;
+mod token_service;
 mod transport;
 
 pub use health::Counts;
@@ -43,6 +44,7 @@ enum Client {
 struct Connected {
     store: Arc<dyn ObjectStore>,
     keys: Keys,
+    has_checksums: bool,
     read_at: Instant,
 }
 
@@ -87,20 +89,36 @@ impl Bucket {
     }
 
     pub(crate) async fn put(&self, path: &Path, bytes: Bytes) -> Result<(), Error> {
-        let (store, len) = (self.store()?, bytes.len());
-        self.written(len, store.put(path, bytes.into()).await.map(drop))
+        let len = bytes.len();
+        self.written(len, self.send(path, bytes, PutMode::Overwrite).await?)
     }
 
     /// Writes the object if there is none, and says whether it did. After a lost answer, `false` may be the caller's own object.
     pub(crate) async fn create(&self, path: &Path, bytes: Bytes) -> Result<bool, Error> {
-        let (store, len) = (self.store()?, bytes.len());
-        let put = store.put_opts(path, bytes.into(), PutMode::Create.into());
-        match put.await {
+        let len = bytes.len();
+        match self.send(path, bytes, PutMode::Create).await? {
             Err(
                 object_store::Error::AlreadyExists { .. }
                 | object_store::Error::Precondition { .. },
             ) => self.noted(Ok(false)),
-            result => self.written(len, result.map(|_| true)),
+            result => self.written(len, result.map(|()| true)),
+        }
+    }
+
+    /// Sends the object a second time if the store has refused it for the lack of a checksum.
+    async fn send(
+        &self,
+        path: &Path,
+        bytes: Bytes,
+        mode: PutMode,
+    ) -> Result<object_store::Result<()>, Error> {
+        loop {
+            let (had_checksum, store) = (self.health.needs_checksums(), self.store()?);
+            let put = store.put_opts(path, bytes.clone().into(), mode.clone().into());
+            let sent = put.await.map(drop);
+            if sent.is_ok() || had_checksum == self.health.needs_checksums() {
+                return Ok(sent);
+            }
         }
     }
 
@@ -233,6 +251,9 @@ impl Bucket {
         location: &Location,
         connected: &mut Option<Connected>,
     ) -> Result<Arc<dyn ObjectStore>, Error> {
+        // A compatible store may refuse a checksum, so it gets one only after it has asked.
+        let has_checksums = location.endpoint.is_none() || self.health.needs_checksums();
+        connected.take_if(|known| known.has_checksums != has_checksums);
         let is_fresh = |known: &&Connected| known.read_at.elapsed() < REREAD_INTERVAL;
         if let Some(known) = connected.as_ref().filter(is_fresh) {
             return Ok(Arc::clone(&known.store));
@@ -240,11 +261,12 @@ impl Bucket {
         let keys = Keys::read(location)?;
         let store = match connected.take().filter(|known| known.keys == keys) {
             Some(known) => known.store,
-            None => provider::cloud(location, &keys, &self.health)?,
+            None => provider::cloud(location, &keys, has_checksums, &self.health)?,
         };
         *connected = Some(Connected {
             store: Arc::clone(&store),
             keys,
+            has_checksums,
             read_at: Instant::now(),
         });
         Ok(store)

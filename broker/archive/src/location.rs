@@ -179,7 +179,7 @@ fn parts(text: &str) -> Result<(Provider, String, Path), &'static str> {
     }
 }
 
-fn endpoint(text: &str) -> Result<Url, &'static str> {
+pub(crate) fn endpoint(text: &str) -> Result<Url, &'static str> {
     let url = Url::parse(text).ok();
     let url = url.filter(|url| matches!(url.scheme(), "http" | "https"));
     let url = url.ok_or("use an address such as https://minio.example:9000")?;

@@ -1,5 +1,7 @@
 //! The outcomes of the requests to a store.
 
+use std::sync::atomic::{AtomicBool, Ordering};
+
 use parking_lot::Mutex;
 
 use crate::Error;
@@ -18,6 +20,7 @@ pub(super) struct Health {
     identity: String,
     counts: Mutex<Counts>,
     last_failure: Mutex<Option<Error>>,
+    needs_checksums: AtomicBool,
 }
 
 impl Health {
@@ -26,6 +29,7 @@ impl Health {
             identity,
             counts: Mutex::default(),
             last_failure: Mutex::default(),
+            needs_checksums: AtomicBool::new(false),
         }
     }
 
@@ -39,6 +43,15 @@ impl Health {
 
     pub(super) fn last_failure(&self) -> Option<Error> {
         self.last_failure.lock().clone()
+    }
+
+    /// Whether the store has ever refused an upload for the lack of a checksum.
+    pub(super) fn needs_checksums(&self) -> bool {
+        self.needs_checksums.load(Ordering::Relaxed)
+    }
+
+    pub(super) fn missed_checksum(&self) {
+        self.needs_checksums.store(true, Ordering::Relaxed);
     }
 
     pub(super) fn attempted(&self) {

@@ -8,8 +8,9 @@ use std::io::{self, Read};
 use std::path::Path;
 
 use api::secret::Secret;
+use reqwest::Url;
 
-use crate::location::{Provider, is_name};
+use crate::location::{self, Provider, is_name};
 use crate::{Error, Location};
 
 #[cfg(test)]
@@ -54,6 +55,8 @@ pub(super) struct Keys {
     pub(super) login: Login,
     /// Azure's storage account, or S3's region.
     pub(super) place: Option<String>,
+    /// `None` is the account in the public cloud.
+    pub(super) azure_endpoint: Option<Url>,
     pub(super) ca_pem: Option<String>,
 }
 
@@ -103,6 +106,7 @@ impl Keys {
     fn of(location: &Location, mut values: Values, ca_pem: Option<String>) -> Result<Self, Error> {
         values.split_connection_string();
         let store = location.identity();
+        let azure_endpoint = azure_endpoint(location, &values)?;
         let (login, wanted, place) = match location.provider {
             Provider::S3 | Provider::Folder => (
                 values.s3(),
@@ -113,7 +117,7 @@ impl Keys {
             Provider::Azure => (
                 values.azure(),
                 "AZURE_STORAGE_ACCOUNT_NAME with AZURE_STORAGE_ACCOUNT_KEY or AZURE_STORAGE_SAS_TOKEN",
-                account(location, &values),
+                account(azure_endpoint.as_ref(), &values),
             ),
         };
         let workload = location.has_workload_identity.then_some(Login::Workload);
@@ -132,6 +136,7 @@ impl Keys {
         Ok(Self {
             login,
             place: place.filter(|name| is_name(name)),
+            azure_endpoint,
             ca_pem,
         })
     }
@@ -222,18 +227,36 @@ fn region(location: &Location, values: &Values) -> Option<String> {
     location.region.clone().or_else(given)
 }
 
-fn account(location: &Location, values: &Values) -> Option<String> {
-    let given = values.get(AZURE_ACCOUNT);
-    let of_endpoint = || {
-        Some(
-            location
-                .endpoint
-                .as_ref()?
-                .domain()?
-                .split_once(".blob.")?
-                .0,
-        )
+/// The configured endpoint, or else that of a connection string.
+fn azure_endpoint(location: &Location, values: &Values) -> Result<Option<Url>, Error> {
+    if location.provider != Provider::Azure {
+        return Ok(None);
+    }
+    if location.endpoint.is_some() {
+        return Ok(location.endpoint.clone());
+    }
+    let of_suffix = || {
+        let (account, suffix) = (values.get(AZURE_ACCOUNT)?, values.get(&["EndpointSuffix"])?);
+        Some(format!(
+            "https://{}.blob.{}",
+            account.expose(),
+            suffix.expose()
+        ))
     };
+    let given = values.get(&["BlobEndpoint"]);
+    let text = given.map(|url| url.expose().to_owned()).or_else(of_suffix);
+    let endpoint = text.as_deref().map(location::endpoint).transpose();
+    endpoint.map_err(|_| {
+        Error::new(format!(
+            "the connection string of the object store {} has no valid address: correct its BlobEndpoint, or its AccountName and EndpointSuffix",
+            location.identity()
+        ))
+    })
+}
+
+fn account(endpoint: Option<&Url>, values: &Values) -> Option<String> {
+    let given = values.get(AZURE_ACCOUNT);
+    let of_endpoint = || Some(endpoint?.domain()?.split_once(".blob.")?.0);
     let name = given.as_ref().map(Secret::expose).or_else(of_endpoint);
     name.map(str::to_owned)
 }

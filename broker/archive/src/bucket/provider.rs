@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey};
+use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey, Checksum};
 use object_store::azure::{AzureConfigKey, MicrosoftAzureBuilder};
 use object_store::gcp::GoogleCloudStorageBuilder;
 use object_store::local::LocalFileSystem;
@@ -55,11 +55,12 @@ pub(super) fn folder(location: &Location) -> Arc<dyn ObjectStore> {
 pub(super) fn cloud(
     location: &Location,
     keys: &Keys,
+    has_checksums: bool,
     health: &Arc<Health>,
 ) -> Result<Arc<dyn ObjectStore>, Error> {
     let transport = Transport::new(location, keys.ca_pem.as_deref(), Arc::clone(health))?;
     let built = match location.provider {
-        Provider::S3 => s3(location, keys, transport),
+        Provider::S3 => s3(location, keys, has_checksums, transport),
         Provider::Google => google(location, keys, transport),
         Provider::Azure => azure(location, keys, transport),
         Provider::Folder => Ok(folder(location)),
@@ -73,7 +74,7 @@ pub(super) fn cloud(
     })
 }
 
-fn s3(location: &Location, keys: &Keys, transport: Transport) -> Built {
+fn s3(location: &Location, keys: &Keys, has_checksums: bool, transport: Transport) -> Built {
     let mut builder = AmazonS3Builder::new()
         .with_bucket_name(&location.bucket)
         .with_http_connector(transport)
@@ -98,6 +99,10 @@ fn s3(location: &Location, keys: &Keys, transport: Transport) -> Built {
     }
     if let Some(key) = &location.kms_key {
         builder = builder.with_sse_kms_encryption(key);
+    }
+    // Object Lock demands a checksum. The signature needs this digest anyway.
+    if has_checksums {
+        builder = builder.with_checksum_algorithm(Checksum::SHA256);
     }
     Ok(rooted(builder.build()?, location))
 }
@@ -124,8 +129,8 @@ fn azure(location: &Location, keys: &Keys, transport: Transport) -> Built {
         .with_container_name(&location.bucket)
         .with_http_connector(transport)
         .with_retry(RETRIES);
-    if let Some(endpoint) = location.endpoint_text() {
-        builder = builder.with_endpoint(endpoint.to_owned());
+    if let Some(endpoint) = &keys.azure_endpoint {
+        builder = builder.with_endpoint(endpoint.as_str().trim_end_matches('/').to_owned());
     }
     let builder = match &keys.login {
         Login::AzureKey(key) => builder.with_access_key(key.expose()),

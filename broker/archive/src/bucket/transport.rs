@@ -2,6 +2,7 @@
 //!
 //! The library never sees the body of an error, which may repeat a credential. It gets an [`Error`] in its place.
 
+use std::borrow::Cow;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -15,6 +16,7 @@ use reqwest::{Method, StatusCode, Url};
 use tokio::time::timeout;
 
 use super::health::Health;
+use super::token_service::TokenService;
 use super::{READ_BYTES_MAX, one_line};
 use crate::{Error, Location};
 
@@ -29,6 +31,8 @@ const UPLOAD_BYTES_PER_SECOND_MIN: u64 = 128 << 10;
 /// An answer's own length is trusted this far.
 const RESERVED_BYTES_MAX: u64 = 16 << 20;
 const ENCRYPTION: &str = "x-amz-server-side-encryption";
+/// An error's code and message lie within so many bytes of its body.
+const SEARCHED_BYTES: usize = 1_024;
 
 #[derive(Clone, Debug)]
 pub(super) struct Transport {
@@ -85,15 +89,29 @@ impl Transport {
     }
 
     async fn exchange(&self, request: HttpRequest) -> Result<Answer, Failure> {
+        let url = Url::parse(&request.uri().to_string());
+        let url = url.map_err(|error| Failure::of_network(&error))?;
+        if let Some(service) = TokenService::of(&url) {
+            let answer = self.send(request, url).await;
+            return Answer::judged_for(service, answer);
+        }
+        let method = request.method().clone();
+        let asks_for_kms = request.headers().contains_key(ENCRYPTION);
+        let answer = self.send(request, url).await?;
+        if answer.misses_checksum() {
+            self.health.missed_checksum();
+        }
+        answer.judged(&method, asks_for_kms)
+    }
+
+    async fn send(&self, request: HttpRequest, url: Url) -> Result<Answer, Failure> {
         let (head, body) = request.into_parts();
-        let url = Url::parse(&head.uri.to_string()).map_err(|error| Failure::of_network(&error))?;
         let client = match &self.private {
             Some((endpoint, client)) if endpoint.host() == url.host() => client,
             _ => &self.client,
         };
-        let asks_for_kms = head.headers.contains_key(ENCRYPTION);
         let upload_s = body.content_length() as u64 / UPLOAD_BYTES_PER_SECOND_MIN;
-        let mut request = reqwest::Request::new(head.method.clone(), url);
+        let mut request = reqwest::Request::new(head.method, url);
         *request.headers_mut() = head.headers;
         *request.body_mut() = Some(match body.as_bytes().cloned() {
             Some(bytes) => bytes.into(),
@@ -101,9 +119,7 @@ impl Transport {
         });
         let limit = ANSWER_TIMEOUT + Duration::from_secs(upload_s);
         let response = within(limit, client.execute(request)).await?;
-        Answer::read(response)
-            .await?
-            .judged(&head.method, asks_for_kms)
+        Answer::read(response).await
     }
 }
 
@@ -157,7 +173,9 @@ impl Answer {
     fn judged(mut self, method: &Method, asks_for_kms: bool) -> Result<Self, Failure> {
         if self.status.is_success() {
             let encryption = self.headers.get(ENCRYPTION);
-            if asks_for_kms && encryption.is_none_or(|kind| kind != "aws:kms") {
+            // MinIO confirms the key for a PUT, but not at the beginning of a multipart upload.
+            let is_ignored = encryption.map_or(method == Method::PUT, |kind| kind != "aws:kms");
+            if asks_for_kms && is_ignored {
                 let predicate =
                     "ignores the KMS key: turn its server-side encryption on, or remove the key";
                 return Err(Failure::lasting(predicate.to_owned()));
@@ -180,6 +198,9 @@ impl Answer {
                 self.body.clear();
                 return Ok(self);
             }
+            _ if self.misses_checksum() => format!(
+                "demands a checksum ({answer}): if this lasts, use a bucket without Object Lock, or a store that takes SHA-256 checksums"
+            ),
             (_, "RequestTimeTooSkewed") => {
                 format!("refuses this machine's time ({answer}): set the clock")
             }
@@ -209,16 +230,59 @@ impl Answer {
         Err(Failure::lasting(predicate))
     }
 
+    /// Passes on only a success of a token service.
+    fn judged_for(service: TokenService, answer: Result<Self, Failure>) -> Result<Self, Failure> {
+        let failure = match answer {
+            Ok(answer) if answer.status.is_success() => return Ok(answer),
+            Ok(answer) => answer.refusal_of(service),
+            Err(failure) if service.is_fallback() => Failure {
+                predicate: format!("cannot be reached: {}", service.advice()),
+                ..failure
+            },
+            Err(failure) => failure,
+        };
+        let (name, predicate) = (service.name(), failure.predicate);
+        Err(Failure {
+            predicate: format!("cannot be used without credentials, and {name} {predicate}"),
+            ..failure
+        })
+    }
+
+    fn refusal_of(&self, service: TokenService) -> Failure {
+        let (status, code) = (self.status.as_u16(), self.code());
+        let answer = format!("{status} {code}");
+        let answer = answer.trim_end();
+        match (status, &*code) {
+            (408 | 429 | 500 | 502..=504, _) | (_, "Throttling" | "IDPCommunicationError") => {
+                Failure::transient(format!("is unavailable ({answer}): check its own health"))
+            }
+            _ => Failure::lasting(format!("refuses them ({answer}): {}", service.advice())),
+        }
+    }
+
+    /// Whether a bucket with Object Lock has refused an upload. The error's code does not tell.
+    fn misses_checksum(&self) -> bool {
+        self.status == StatusCode::BAD_REQUEST
+            && self
+                .beginning()
+                .to_ascii_lowercase()
+                .contains("content-md5")
+    }
+
+    fn beginning(&self) -> Cow<'_, str> {
+        String::from_utf8_lossy(&self.body[..self.body.len().min(SEARCHED_BYTES)])
+    }
+
     /// The provider's name for an error, or nothing.
     fn code(&self) -> String {
-        const SEARCHED_BYTES: usize = 1_024;
         const CODE_BYTES_MAX: usize = 64;
-        let body = String::from_utf8_lossy(&self.body[..self.body.len().min(SEARCHED_BYTES)]);
+        let body = self.beginning();
+        let of_entra = || Some(body.get(body.find("AADSTS")?..)?.split_once(':')?.0);
         let in_body = || Some(body.split_once("<Code>")?.1.split_once("</Code>")?.0);
         let in_header = self.headers.get("x-ms-error-code");
         let code = in_header.and_then(|code| code.to_str().ok());
         let is_word = |code: &&str| code.len() <= CODE_BYTES_MAX && crate::location::is_name(code);
-        let code = code.or_else(in_body).filter(is_word);
+        let code = code.or_else(in_body).or_else(of_entra).filter(is_word);
         code.unwrap_or_default().to_owned()
     }
 }
@@ -260,7 +324,7 @@ async fn within<T>(
         // A URL may have a signature in it.
         Ok(result) => result.map_err(|error| Failure::of_network(&error.without_url())),
         Err(_) => Err(Failure::transient(
-            "does not answer in time: check the store and the network".to_owned(),
+            "does not answer in time: check its health and the network".to_owned(),
         )),
     }
 }

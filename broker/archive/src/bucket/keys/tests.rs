@@ -74,3 +74,26 @@ fn googles_key_may_have_any_name() {
     let read = keys("gs://acme", &[], &[("acme-1f3a.json", key)]).unwrap();
     assert_eq!(read.login, Login::Google(Secret::new(key)));
 }
+
+#[test]
+fn a_connection_string_names_its_cloud_unless_an_endpoint_is_set() {
+    let read = |connection, more| keys("az://c", more, &[("connectionString", connection)]);
+    let of_suffix = "AccountName=acme;AccountKey=a2V5;EndpointSuffix=core.example";
+    let of_url = "BlobEndpoint=https://acme.blob.own.example/;SharedAccessSignature=sig=1";
+    let of_both = "AccountName=acme;AccountKey=a2V5;EndpointSuffix=core.example;BlobEndpoint=http://blobs.example/acme";
+    let set = [("endpoint", "https://set.example")];
+    for (connection, more, endpoint) in [
+        ("AccountName=acme;AccountKey=a2V5", &[][..], None),
+        (of_suffix, &[], Some("https://acme.blob.core.example/")),
+        (of_url, &[], Some("https://acme.blob.own.example/")),
+        (of_both, &[], Some("http://blobs.example/acme")),
+        (of_both, &set, Some("https://set.example/")),
+    ] {
+        let keys = read(connection, more).unwrap();
+        assert_eq!(keys.azure_endpoint.as_ref().map(Url::as_str), endpoint);
+        assert_eq!(keys.place.as_deref(), Some("acme"));
+    }
+    let signed = "AccountName=acme;AccountKey=a2V5;BlobEndpoint=https://acme.example/?sig=hunter2";
+    let refusal = read(signed, &[]).unwrap_err().to_string();
+    assert!(refusal.contains("BlobEndpoint") && !refusal.contains("hunter2"));
+}
