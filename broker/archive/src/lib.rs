@@ -3,12 +3,14 @@
 //! ```text
 //! <timeline>/points/<number>             written last, with create-if-absent
 //! <timeline>/objects/<deadline>-<id>     parcels, slabs and manifests
+//! <timeline>/breaks/<number>             empty; marks a point whose time does not continue the one before
 //! <timeline>/claims/<number>             only with tiered topics, with create-if-absent
 //! ```
 //!
 //! No object is ever changed, and every byte of one is under a CRC. A missing or damaged object is an [`Error`] that names it.
 #![forbid(unsafe_code)]
 
+mod breaks;
 mod bucket;
 mod claims;
 mod error;
@@ -32,6 +34,7 @@ mod verify;
 #[cfg(test)]
 mod tests;
 
+pub use breaks::break_ms_max;
 pub use bucket::Counts;
 pub use error::Error;
 pub use frame::crc;

@@ -136,7 +136,17 @@ impl Timeline {
         newest: u64,
     ) -> Result<Option<Summary>, Error> {
         let oldest = oldest.max(1);
-        let Some(found) = self.last_until(time_ms, oldest, newest).await? else {
+        let found = self.nearest_until(time_ms, oldest, newest).await?;
+        self.restorable_from(found, oldest).await
+    }
+
+    /// `found`, or the newest restorable point before it.
+    pub(crate) async fn restorable_from(
+        &self,
+        found: Option<Summary>,
+        oldest: u64,
+    ) -> Result<Option<Summary>, Error> {
+        let Some(found) = found else {
             return Ok(None);
         };
         if found.is_restorable() {
@@ -225,8 +235,8 @@ impl Timeline {
         Ok(summary)
     }
 
-    /// A binary search for the last point at or before the time. A damaged point fails it only if it could be the answer.
-    async fn last_until(
+    /// A binary search of one stretch for the last point at or before the time. A damaged point fails it only if it could be the answer.
+    pub(crate) async fn last_until(
         &self,
         time_ms: i64,
         oldest: u64,

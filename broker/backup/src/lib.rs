@@ -13,6 +13,7 @@
     deny(clippy::unwrap_used, clippy::expect_used, clippy::indexing_slicing)
 )]
 
+mod clock;
 mod consolidator;
 mod controller;
 mod metrics;
@@ -39,6 +40,7 @@ use futures::future::BoxFuture;
 use machine::metadata::image::Image;
 use tokio_util::sync::CancellationToken;
 
+pub use clock::distance_warning;
 use controller::{Controller, Observed};
 use participant::Participant;
 pub use settings::Settings;
@@ -177,7 +179,7 @@ impl Backups {
             None => Default::default(),
         };
         let store = self.store.as_ref().map(Store::identity);
-        let (image, now_ms) = (self.metadata.image(), self.metadata.now_ms());
+        let (image, now_ms) = (self.metadata.image(), clock::now_ms(&self.metadata));
         let schedule = self.settings.schedule.as_ref();
         let mut status = status::of(&image, store, schedule, observation, now_ms);
         status.tiering.problem = status.tiering.problem.take().or(of_brokers);
@@ -187,6 +189,11 @@ impl Backups {
     pub fn named(&self, name: &str) -> Option<NamedBackup> {
         let image = self.metadata.image();
         let backup = image.archive.backups.get(name)?;
-        Some(status::named(&image, name, backup, self.metadata.now_ms()))
+        Some(status::named(
+            &image,
+            name,
+            backup,
+            clock::now_ms(&self.metadata),
+        ))
     }
 }

@@ -173,7 +173,13 @@ impl Figures {
         let Some(schedule) = schedule else {
             return gauges;
         };
-        let status = status::of(&image, identity, Some(schedule), seen, metadata.now_ms());
+        let status = status::of(
+            &image,
+            identity,
+            Some(schedule),
+            seen,
+            crate::clock::now_ms(metadata),
+        );
         let seconds = |time_ms: Option<i64>| time_ms.unwrap_or(0) as f64 / 1e3;
         gauges.extend([
             (

@@ -9,6 +9,7 @@ use machine::metadata::image::Image;
 use machine::metadata::tier::Tier;
 use model::archive::{PointRef, Window};
 
+use crate::clock;
 use crate::controller::Observation;
 use crate::settings::{Schedule, millis};
 
@@ -53,6 +54,8 @@ pub(crate) fn of(
         Some(_) if image.level < LEVEL => (BackupState::Failing, Some(level_too_low())),
         Some(schedule) => state(timeline, schedule, &seen, now_ms),
     };
+    let newest = window.newest.filter(|_| schedule.is_some());
+    let of_clock = newest.and_then(|newest| clock::disagreement(newest.time_ms, now_ms));
     let gap = |gap: &model::archive::Gap| BackupGap {
         from_ms: gap.from_ms,
         to_ms: gap.to_ms,
@@ -61,7 +64,7 @@ pub(crate) fn of(
     let backups = backups.map(|(name, backup)| named(image, name, backup, now_ms));
     BackupStatus {
         state,
-        problem: problem.or(seen.lasting).or(seen.store_fault),
+        problem: problem.or(seen.lasting).or(seen.store_fault).or(of_clock),
         store: store.map(str::to_owned),
         timeline: timeline.map(|timeline| timeline.id.to_string()),
         interval_ms: schedule.map_or(0, |of| millis(of.interval).unsigned_abs()),
@@ -120,7 +123,7 @@ fn state(
     let window = timeline.map(|timeline| &timeline.window);
     let newest = window.and_then(|window| window.newest);
     let age_ms = newest.map(|newest| now_ms - newest.time_ms);
-    let is_late = age_ms.is_none_or(|age| age > millis(schedule.interval) + LATE_MS);
+    let is_late = age_ms.is_none_or(|age| age.abs() > millis(schedule.interval) + LATE_MS);
     let problem = seen.problem.clone();
     match age_ms {
         _ if is_late && problem.is_some() => (BackupState::Failing, problem),

@@ -50,7 +50,8 @@ fn window(before: Option<BackupStatus>, seen: &admin::BackupStatus) -> BackupSta
         let age = newest(&now)
             .zip(newest(before))
             .map(|(now, then)| now - then);
-        before.timeline == now.timeline && age.is_some_and(|age| age < REFRESH_SECONDS)
+        before.timeline == now.timeline
+            && age.is_some_and(|age| (0..REFRESH_SECONDS).contains(&age))
     };
     let kept = before.filter(|before| is_advancing && is_recent(before));
     kept.unwrap_or(now)
@@ -107,6 +108,7 @@ mod tests {
         for (state, timeline, time_ms, shown_ms) in [
             (BackupState::Current, "a", 309_000, 10_000),
             (BackupState::Current, "a", 310_000, 310_000),
+            (BackupState::Current, "a", 5_000, 5_000),
             (BackupState::Current, "b", 20_000, 20_000),
             (BackupState::Failing, "a", 20_000, 20_000),
         ] {

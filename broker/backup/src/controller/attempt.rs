@@ -10,6 +10,7 @@ use uuid::Uuid;
 
 use super::Controller;
 use super::draft::Cut;
+use crate::clock;
 use crate::protocol::{Noted, Outcome, Progress, Question, Uploaded};
 use crate::source::{Task, groups};
 
@@ -63,7 +64,8 @@ impl<'a> Attempt<'a> {
         // The other half is for the opening.
         let closed: BTreeMap<_, Result<(), String>> =
             self.ask(&self.brokers, &close, hold / 2).await;
-        let (time_ms, number) = (metadata.now_ms(), metadata.barrier().cut());
+        let (metadata_ms, number) = (metadata.now_ms(), metadata.barrier().cut());
+        let time_ms = clock::real_ms(metadata_ms);
         let open = Question::Open { attempt };
         let opened: BTreeMap<_, bool> = self.ask(&self.brokers, &open, END_TIMEOUT).await;
         let mut held = Vec::new();
@@ -94,6 +96,7 @@ impl<'a> Attempt<'a> {
         noted.get(&metadata.this_broker())?;
         Some(Cut {
             time_ms,
+            metadata_ms,
             image: groups::image_at(metadata, number)?,
             noted,
         })

@@ -10,8 +10,9 @@ use model::{BrokerId, Epoch, TopicPartition};
 use uuid::Uuid;
 
 use super::window;
+use crate::clock::{BREAKS_LEVEL, SKEW_MS_MAX};
 use crate::protocol::{Noted, Outcome, Uploaded, Want};
-use crate::settings::Schedule;
+use crate::settings::{Schedule, millis};
 use crate::source::{Task, partitions};
 
 #[cfg(test)]
@@ -23,6 +24,8 @@ const CHECKPOINT_HEADS_FACTOR: usize = 4;
 
 pub(super) struct Cut {
     pub(super) time_ms: i64,
+    /// The same instant on the metadata's clock.
+    pub(super) metadata_ms: i64,
     /// The metadata at the cut.
     pub(super) image: Arc<Image>,
     pub(super) noted: BTreeMap<BrokerId, Noted>,
@@ -32,6 +35,7 @@ pub(super) struct Draft<'a> {
     before: Option<&'a Catalog>,
     schedule: &'a Schedule,
     point: PointRef,
+    upload_ms: i64,
     image: Arc<Image>,
     brokers: Vec<BrokerId>,
     /// Every log of the image.
@@ -68,17 +72,31 @@ pub(super) struct Finished {
     pub(super) withdrawn: Vec<(LogKey, ObjectName)>,
 }
 
+impl Cut {
+    fn time_after(&self, last: Option<PointRef>) -> i64 {
+        let next_ms = last.map_or(i64::MIN, |last| last.time_ms + 1);
+        if self.image.level < BREAKS_LEVEL {
+            self.metadata_ms.max(next_ms)
+        } else if next_ms > self.time_ms + SKEW_MS_MAX {
+            self.time_ms
+        } else {
+            self.time_ms.max(next_ms)
+        }
+    }
+}
+
 impl<'a> Draft<'a> {
     pub(super) fn new(before: Option<&'a Catalog>, cut: Cut, schedule: &'a Schedule) -> Self {
         let last = before.map(|before| before.summary.point);
         let point = PointRef {
             number: last.map_or(1, |last| last.number + 1),
-            time_ms: last.map_or(cut.time_ms, |last| cut.time_ms.max(last.time_ms + 1)),
+            time_ms: cut.time_after(last),
         };
         let mut draft = Self {
             before,
             schedule,
             point,
+            upload_ms: cut.metadata_ms.max(point.time_ms),
             logs: logs(&cut.image, schedule),
             image: cut.image,
             brokers: cut.noted.keys().copied().collect(),
@@ -96,6 +114,21 @@ impl<'a> Draft<'a> {
 
     pub(super) fn point(&self) -> PointRef {
         self.point
+    }
+
+    /// The time from which the deadlines of new objects count. The metadata judge them by their own clock.
+    pub(super) fn upload_ms(&self) -> i64 {
+        self.upload_ms
+    }
+
+    /// Whether the time has gone back since the last point, or so far ahead that the window must not count all of it.
+    pub(super) fn is_break(&self) -> bool {
+        let Some(before) = self.before.filter(|_| self.image.level >= BREAKS_LEVEL) else {
+            return false;
+        };
+        let counted_ms = archive::break_ms_max(millis(self.schedule.window));
+        let usual = 1..=counted_ms.max(self.schedule.overdue_ms());
+        !usual.contains(&(self.point.time_ms - before.summary.point.time_ms))
     }
 
     fn note(&mut self, broker: BrokerId, position: Position, leader_epoch: Option<Epoch>) {
@@ -301,7 +334,7 @@ impl<'a> Draft<'a> {
         let groups = self.heads().take_while(|(log, _)| is_group(*log));
         let common = Outcome {
             timeline,
-            now_ms: self.point.time_ms,
+            now_ms: self.upload_ms,
             stored: groups.map(|(log, head)| (log, head.end)).collect(),
             wanted: Vec::new(),
         };

@@ -11,6 +11,8 @@ use tokio::time::{Instant, timeout};
 
 use super::Halt;
 use super::ownership::{Ownership, is_current, kept};
+use super::writer::UNLOGGED_MS_MAX;
+use crate::clock;
 use crate::settings::{Schedule, millis};
 use crate::status::has_tiered;
 
@@ -112,6 +114,7 @@ impl Expiry<'_> {
         let metadata = &controller.backups.metadata;
         // The image must have every publication from before this time.
         let now_ms = metadata.now_ms();
+        let is_clock_ahead = clock::real_ms(now_ms) < now_ms;
         metadata.catch_up_together().await?;
         let image = metadata.image();
         let kept = kept(&image, timeline)?;
@@ -122,24 +125,41 @@ impl Expiry<'_> {
             let deleted = manifests.filter(|(log, _)| is_of_deleted_topic(&image, **log));
             let deleted: Vec<_> = deleted.map(|(log, of)| (*log, of.object)).collect();
             controller.withdraw(&deleted).await?;
-            let swept = timeline.sweep_without_points(sweeper, kept.recorded, &published, now_ms);
+            let mut last = kept.recorded;
+            if let Some(last) = &mut last {
+                // The sweep compares it with the times of objects, which are on the metadata's clock.
+                let began_ms = timeline.upload_began_ms(last.number).await?;
+                last.time_ms = began_ms.map_or(last.time_ms, |ms| ms.max(last.time_ms));
+            }
+            let swept = timeline.sweep_without_points(sweeper, last, &published, now_ms);
             return Ok(swept.await.map(drop)?);
         };
         // Only a window that a point has recorded is swept.
         let (Some(first), Some(last)) = (kept.window.oldest, kept.window.newest) else {
             return Ok(());
         };
-        // By the newest point's time, so that the window does not shrink while no points are taken.
-        let start_ms = last.time_ms.saturating_sub(millis(schedule.window));
-        if start_ms > first.time_ms {
-            let start = timeline.restorable_at(start_ms, first.number, last.number);
-            let start = start.await?.map(|summary| summary.point);
-            *oldest.lock() = start;
+        // From the newest point, so that the window does not shrink while no points are taken.
+        let start = timeline.window_start(millis(schedule.window), first.number, last.number);
+        let start = start.await?;
+        *oldest.lock() = start;
+        let mut window = needed(&image, kept);
+        if is_clock_ahead {
+            window.oldest = Some(on_metadata_clock(timeline, first).await?);
         }
-        let window = needed(&image, kept);
         timeline.sweep(sweeper, &window, &published, now_ms).await?;
         Ok(())
     }
+}
+
+/// The point with a time that the metadata's clock had reached at its cut. By the point's own time, objects would
+/// outlive the window by the lead of that clock.
+async fn on_metadata_clock(timeline: &Timeline, point: PointRef) -> Result<PointRef, Halt> {
+    let before_ms = timeline.upload_began_ms(point.number - 1).await?;
+    let reached_ms = before_ms.map_or(i64::MIN, |ms| ms - UNLOGGED_MS_MAX);
+    Ok(PointRef {
+        time_ms: point.time_ms.max(reached_ms),
+        ..point
+    })
 }
 
 fn is_of_deleted_topic(image: &Image, log: LogKey) -> bool {

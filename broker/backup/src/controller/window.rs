@@ -19,6 +19,12 @@ pub(super) fn next<'a>(
     schedule: &Schedule,
 ) -> Window {
     let (mut window, point) = (before.cloned().unwrap_or_default(), summary.point);
+    // After a step back of the clock, the rest of a gap lies in the future.
+    window.gaps.retain_mut(|gap| {
+        let has_ended = gap.to_ms <= point.time_ms;
+        gap.to_ms = gap.to_ms.min(point.time_ms);
+        has_ended || gap.to_ms - gap.from_ms > schedule.overdue_ms()
+    });
     if summary.is_restorable() {
         let last = window.newest.replace(point);
         let late = last.filter(|last| point.time_ms - last.time_ms > schedule.overdue_ms());
@@ -31,7 +37,12 @@ pub(super) fn next<'a>(
     if summary.is_whole() {
         window.newest_whole = Some(point);
     }
-    let oldest = window.oldest.max(oldest);
+    let first = window.oldest.map(|oldest| oldest.number);
+    let proposed = oldest.filter(|of| first <= Some(of.number) && of.time_ms <= point.time_ms);
+    let oldest = proposed.or(window.oldest).map(|oldest| PointRef {
+        time_ms: oldest.time_ms.min(point.time_ms),
+        ..oldest
+    });
     window.oldest = oldest;
     window.newest_whole.take_if(|whole| Some(*whole) < oldest);
     let start_ms = oldest.map_or(i64::MIN, |oldest| oldest.time_ms);
@@ -57,7 +68,14 @@ fn name_point(
     let point = known.map(|named| named.point);
     let point = point.or_else(|| is_due.then_some(summary.point))?;
     let keep_until_ms = backup.keep_until_ms(point);
-    let is_kept = keep_until_ms.is_none_or(|until| until >= summary.point.time_ms);
+    // A gap may be a jump of the clock, so it counts only when it has left the window.
+    let gaps = window
+        .gaps
+        .iter()
+        .filter(|gap| gap.from_ms >= point.time_ms);
+    let gaps_ms: i64 = gaps.map(|gap| gap.to_ms - gap.from_ms).sum();
+    let now_ms = window.newest.unwrap_or(summary.point).time_ms - gaps_ms;
+    let is_kept = keep_until_ms.is_none_or(|until| until >= now_ms);
     is_kept.then(|| NamedPoint {
         name: name.to_owned(),
         asked: backup.asked,
@@ -143,6 +161,27 @@ mod tests {
         for seconds in [40, 50] {
             window = after(&window, seconds, (0, 0), Some(backup), 0);
             assert_eq!(points(&window), []);
+        }
+    }
+
+    #[test]
+    fn a_jump_ahead_expires_no_name_and_leaves_no_time_in_the_future() {
+        let backup = Backup {
+            asked: 1,
+            keep_ms: Some(100_000),
+            taken: None,
+        };
+        let mut window = after(&Window::default(), 10, (0, 0), Some(backup), 0);
+        for (seconds, logs) in [(9_000, (1, 0)), (9_010, (0, 0)), (30, (0, 0))] {
+            window = after(&window, seconds, logs, Some(backup), 0);
+            assert_eq!(window.named[0].point, point(10), "{seconds}");
+        }
+        assert_eq!((window.gaps, window.oldest), (vec![], Some(point(10))));
+
+        let mut window = after(&Window::default(), 9_000, (0, 0), None, 0);
+        for seconds in [30, 40] {
+            window = after(&window, seconds, (0, 0), None, 9_000);
+            assert_eq!(window.oldest.unwrap().time_ms, 30_000);
         }
     }
 }

@@ -24,6 +24,8 @@ const PATIENCE: Duration = Duration::from_secs(15);
 const RETRY: (Duration, Duration) = (Duration::from_millis(50), Duration::from_secs(2));
 /// A point that is not whole is followed this soon, however long the interval is.
 const UNFINISHED_INTERVAL: Duration = Duration::from_secs(10);
+/// A point's deadlines count from at most so far beyond the time in the metadata's log.
+pub(super) const UNLOGGED_MS_MAX: i64 = 300_000;
 
 pub(super) struct Writer<'a> {
     controller: &'a Controller,
@@ -36,6 +38,8 @@ pub(super) struct Writer<'a> {
     changed_heads: usize,
     /// The index of the metadata at the last cut.
     cut_index: u64,
+    /// The metadata's log has a command with at least this time.
+    logged_ms: i64,
     lateness: Lateness,
 }
 
@@ -70,6 +74,7 @@ impl<'a> Writer<'a> {
             token,
             changed_heads: 0,
             cut_index: 0,
+            logged_ms: 0,
             lateness: Lateness::default(),
             catalog,
         };
@@ -166,7 +171,11 @@ impl<'a> Writer<'a> {
         if tries.is_patient && draft.has_fallen_behind() {
             return Ok(Tried::Again);
         }
-        let (timeline, now_ms) = (self.timeline.id(), draft.point().time_ms);
+        let (timeline, now_ms) = (self.timeline.id(), draft.upload_ms());
+        self.log_time(now_ms).await?;
+        if draft.is_break() {
+            self.timeline.mark_break(draft.point().number).await?;
+        }
         for uploaded in attempt.upload(timeline, now_ms, draft.tasks()).await {
             draft.add(uploaded);
         }
@@ -194,6 +203,7 @@ impl<'a> Writer<'a> {
         self.catalog = Some(Catalog::of(self.catalog.take(), finished.point));
         attempt.set_outcomes(finished.outcomes);
         self.record().await?;
+        self.logged_ms = now_ms;
         self.end_handover_phase(handover).await?;
         self.controller.withdraw(&finished.withdrawn).await?;
         Ok(if is_restorable {
@@ -201,6 +211,17 @@ impl<'a> Writer<'a> {
         } else {
             Tried::Again
         })
+    }
+
+    /// Makes a jump of the metadata's clock durable before the store has its time. If a crash undid the jump, later
+    /// objects would get deadlines before that time, and a sweep would take them for garbage.
+    async fn log_time(&self, now_ms: i64) -> Result<(), Halt> {
+        if now_ms - self.logged_ms > UNLOGGED_MS_MAX {
+            let manifests = Vec::new();
+            let nothing = machine::metadata::archive::Request::Withdraw { manifests };
+            self.controller.submit(nothing).await?;
+        }
+        Ok(())
     }
 
     /// `handover` is that of the last point's cut. The rules refuse the request if the phase has ended since.

@@ -71,7 +71,8 @@ impl Restores {
         };
         let metadata = &self.0.metadata;
         let standby = || metadata.image().restore.standby.clone();
-        let (before, asked_ms, mut images) = (standby(), metadata.now_ms(), metadata.watch());
+        let (before, asked_ms, mut images) =
+            (standby(), crate::clock::now_ms(metadata), metadata.watch());
         let decided = async { drop(images.wait_for(is_decided).await) };
         let is_late = timeout(FINAL_TIMEOUT, decided).await.is_err();
         let both = before.zip(standby());
@@ -135,7 +136,7 @@ impl fmt::Debug for Lag {
 
 impl Collector for Lag {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
-        let (image, now_ms) = (self.0.image(), self.0.now_ms());
+        let (image, now_ms) = (self.0.image(), crate::clock::now_ms(&self.0));
         let standby = image.restore.standby.as_deref();
         let Some(lag) = standby.and_then(|standby| view::lag_seconds(standby, now_ms)) else {
             return Ok(());

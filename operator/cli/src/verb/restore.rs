@@ -164,6 +164,12 @@ async fn status(admin: &Admin, format: Format) -> Result<()> {
     section(&job::table(&jobs))
 }
 
+fn note_distance(asked_ms: Option<i64>, point_ms: i64) {
+    if let Some(warning) = asked_ms.and_then(|ms| broker_backup::distance_warning(ms, point_ms)) {
+        crate::output::note(&warning);
+    }
+}
+
 /// RFC 3339.
 fn time(time_ms: i64) -> String {
     crate::output::known(jiff::Timestamp::from_millisecond(time_ms).ok())

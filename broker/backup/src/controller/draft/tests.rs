@@ -22,6 +22,8 @@ struct Scene {
     image: Image,
     schedule: Schedule,
     catalog: Option<Catalog>,
+    /// The system's clock and that of the metadata.
+    clocks_ms: (i64, i64),
 }
 
 impl Scene {
@@ -57,6 +59,7 @@ impl Scene {
             image,
             schedule: Schedule::read(&settings).unwrap(),
             catalog: None,
+            clocks_ms: (0, 0),
         }
     }
 
@@ -75,7 +78,8 @@ impl Scene {
         };
         let noted = ends.iter().chain(&[(LogKey::Metadata, 5, 0)]).map(position);
         let cut = Cut {
-            time_ms: 0,
+            time_ms: self.clocks_ms.0,
+            metadata_ms: self.clocks_ms.1,
             image: Arc::new(self.image.clone()),
             noted: [(BROKER, noted.collect())].into(),
         };
@@ -274,4 +278,42 @@ fn a_tiered_log_has_the_start_and_the_slabs_of_the_metadata_at_the_cut() {
     assert_eq!((task.position.start, task.position.epoch), (2, 4));
     assert!(task.is_tiered);
     assert_eq!(scene.take(&[(ORDERS, 6, 0)]).withdrawn, []);
+}
+
+#[test]
+fn points_follow_the_clock_back_and_deadlines_stay_with_the_metadata() {
+    const DAY_MS: i64 = 86_400_000;
+    let mut scene = Scene::new();
+    scene.image.level = BREAKS_LEVEL;
+    for (clocks_ms, time_ms, is_break) in [
+        ((10_000, 10_000), 10_000, false),
+        ((9_000, 10_000), 10_001, false),
+        ((600_000, 600_000), 600_000, false),
+        ((DAY_MS, DAY_MS), DAY_MS, true),
+        ((700_000, DAY_MS + 1), 700_000, true),
+        ((710_000, DAY_MS + 2), 710_000, false),
+    ] {
+        scene.clocks_ms = clocks_ms;
+        let draft = scene.draft(&[]);
+        assert_eq!(
+            (draft.point().time_ms, draft.is_break()),
+            (time_ms, is_break)
+        );
+        let finished = draft.finish(&Author {
+            timeline: Uuid::nil(),
+            cluster_id: "",
+            writer: Uuid::nil(),
+            oldest: None,
+            changed_heads: 0,
+            is_restorable: true,
+        });
+        assert!(finished.outcomes[&BROKER].now_ms >= clocks_ms.1);
+        scene.catalog = Some(Catalog::of(scene.catalog.take(), finished.point));
+    }
+    scene.image.level.0 -= 1;
+    let draft = scene.draft(&[]);
+    assert_eq!(
+        (draft.point().time_ms, draft.is_break()),
+        (DAY_MS + 2, false)
+    );
 }

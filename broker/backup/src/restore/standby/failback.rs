@@ -201,7 +201,7 @@ impl Failback<'_> {
     async fn successor(&mut self, own: &Image) -> Result<Primary, Trouble> {
         let (store, named) = (&self.store, self.settings.selector.timeline);
         let (now_ms, cluster_id) = (
-            self.restores.0.metadata.now_ms(),
+            crate::clock::now_ms(&self.restores.0.metadata),
             &self.restores.0.config.cluster_id,
         );
         let mut ids = store.timelines().await?;

@@ -43,10 +43,11 @@ pub(in crate::restore) fn standby(
         None => "",
     };
     let step = standby.applied.as_ref().or(standby.next.as_ref());
+    let of_clock = || crate::clock::disagreement(step?.source.point.time_ms, now_ms);
     ClusterRestore {
         phase,
         message,
-        problem: problem(standby, settings, reports),
+        problem: problem(standby, settings, reports).or_else(of_clock),
         store: Some(store.clone()),
         point: step.map(|step| point(&step.source)),
         bytes_done,

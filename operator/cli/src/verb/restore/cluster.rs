@@ -38,10 +38,12 @@ impl Args {
             self.dry_run,
             "only a new cluster can be restored; --dry-run prints the settings to start it with"
         );
+        let asked_ms = self.point.time;
         let mut keys = self.keys()?;
         let settings = Settings::read(&keys)?.context("give the URL of a store")?;
         let contents = Progress::during("reading the point", settings.contents()).await;
         let contents = contents.map_err(|sentence| anyhow!(sentence))?;
+        super::note_distance(asked_ms, contents.point.time_ms);
         keys.insert(format!("{PREFIX}timeline"), contents.point.timeline.clone());
         if !keys.contains_key(&format!("{PREFIX}backup")) {
             keys.insert(format!("{PREFIX}time"), time(contents.point.time_ms));
