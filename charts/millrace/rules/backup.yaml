@@ -3,9 +3,9 @@ groups:
   - name: millrace-backup
     rules:
       - alert: MillraceBackupStale
-        # A backup without a point reports the time 0.
+        # A backup without a point reports the time 0. A time in the future says nothing of a point's age.
         expr: |
-          time() - max by (namespace, cluster) (last_over_time(millrace_backup_newest_point_timestamp_seconds[5m]))
+          abs(time() - max by (namespace, cluster) (last_over_time(millrace_backup_newest_point_timestamp_seconds[5m])))
           > 300 + 3 * max by (namespace, cluster) (last_over_time(millrace_backup_interval_seconds[5m]))
         for: 5m
         labels: { severity: critical }
@@ -14,7 +14,7 @@ groups:
           dashboard: /d/millrace-cluster?var-namespace={{ $labels.namespace }}&var-cluster={{ $labels.cluster }}
           summary: Cluster {{ $labels.namespace }}/{{ $labels.cluster }} has no recent backup
           description: |
-            A restore of cluster {{ $labels.namespace }}/{{ $labels.cluster }} would lack at least the last ten minutes.
+            A restore of cluster {{ $labels.namespace }}/{{ $labels.cluster }} would lack at least the last ten minutes, or its clock is ahead.
             `millrace backup status` has the cause.
       - alert: MillraceObjectStoreUnreachable
         # A broker keeps its last failure until it sends another request, so there must be new failures too.

@@ -8,6 +8,10 @@ MillraceBackupStale:
   quiet:
     millrace_backup_newest_point_timestamp_seconds{$main}: 0+60x15
     millrace_backup_interval_seconds{$main}: 10x15
+  clock ahead:
+    millrace_backup_newest_point_timestamp_seconds{$main}: 3600+60x15
+    millrace_backup_interval_seconds{$main}: 10x15
+    firing: [5, 15]
   long interval:
     millrace_backup_newest_point_timestamp_seconds{$main}: 0x60
     millrace_backup_interval_seconds{$main}: 3600x60

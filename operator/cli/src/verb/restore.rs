@@ -166,7 +166,7 @@ async fn status(admin: &Admin, format: Format) -> Result<()> {
 
 fn note_distance(asked_ms: Option<i64>, point_ms: i64) {
     if let Some(warning) = asked_ms.and_then(|ms| broker_backup::distance_warning(ms, point_ms)) {
-        crate::output::note(&warning);
+        note(&warning);
     }
 }
 
