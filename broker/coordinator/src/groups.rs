@@ -183,7 +183,7 @@ impl Groups {
     }
 
     /// A topic may have been deleted while no broker coordinated. The image is at least as new as this leadership, and every
-    /// offset in the log was committed for a topic that existed before it.
+    /// offset in the log was committed for a topic that existed before it, or that a restore was about to create.
     fn deleted_topics(&self, image: &Image) -> Gone {
         let mut gone = BTreeSet::new();
         for group in self.state.groups() {
@@ -196,6 +196,7 @@ impl Groups {
                     image.topic_names.contains_key(topic)
                 } else {
                     image.topics.contains_key(&committed.topic_id)
+                        || image.awaited_topics().any(|of| of.1 == committed.topic_id)
                 };
                 if !exists {
                     gone.insert((Arc::clone(topic), committed.topic_id));

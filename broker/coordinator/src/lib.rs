@@ -24,6 +24,7 @@ mod remote;
 mod retry;
 pub mod runtime;
 mod share_hook;
+mod stored;
 #[cfg(any(test, feature = "testing"))]
 pub mod testing;
 #[cfg(test)]
@@ -52,6 +53,7 @@ pub use offsets::{Existing, ResetError, is_start_from};
 pub use partitions::{by_topic, of_topic};
 pub use retry::retry_while_unavailable;
 pub use share_hook::{ClosedGroup, ShareState};
+pub use stored::StoredOffsets;
 
 use groups::{Groups, Input};
 use runtime::Runtime;

@@ -236,15 +236,14 @@ pub(super) async fn committed(
 async fn commit_here(coordinators: &Coordinators, request: &[u8]) -> Option<Bytes> {
     let (group, topic_id, partition, offset, replaces): (String, TopicId, i32, i64, bool) =
         serde_json::from_slice(request).ok()?;
+    let topic = {
+        let image = coordinators.0.metadata.image();
+        let awaited = || Some(image.awaited_topics().find(|of| of.1 == topic_id)?.0.into());
+        let topic = image.topics.get(&topic_id);
+        topic.map(|topic| topic.name.clone()).or_else(awaited)?
+    };
     let goal = Goal {
-        topic: coordinators
-            .0
-            .metadata
-            .image()
-            .topics
-            .get(&topic_id)?
-            .name
-            .clone(),
+        topic,
         topic_id,
         partition,
         bounds: (0, i64::MAX),

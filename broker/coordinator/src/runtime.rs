@@ -39,7 +39,7 @@ pub use self::step::Step;
 pub use self::topic::partition_of;
 use crate::Unavailable;
 
-/// Topics that were deleted, by name and id.
+/// Topics that were deleted, or that a restore has given up, by name and id.
 pub type Gone = Arc<[(Arc<str>, TopicId)]>;
 
 /// The reason why a stored record cannot be decoded.

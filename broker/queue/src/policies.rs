@@ -58,6 +58,7 @@ impl Policies {
             None => queue.own_arguments().into_owned(),
         };
         arguments.remove(crate::quorum::arriving::STAGE);
+        image.restore.protect(queue, &mut arguments);
         arguments
     }
 

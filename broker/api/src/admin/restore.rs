@@ -127,9 +127,12 @@ pub struct RestoreJob {
     /// The object's owner at the point.
     #[serde(default)]
     pub owner: Option<Owner>,
-    /// Configs and arguments that the new object lacks.
+    /// Configs, arguments and bindings that the new object lacks.
     #[serde(default)]
     pub left_out: Vec<String>,
+    /// The number of consumer groups that get their offsets back. Absent if there is none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub groups: Option<u64>,
     pub bytes_done: u64,
     /// Of one replica. For a quorum queue it is the size of its shard.
     pub bytes_total: u64,

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use archive::Store;
+use broker_coordinator::Coordinators;
 use broker_partition::backup::Restoration;
 use broker_partition::tier::Stores;
 use broker_queue::Queues;
@@ -36,6 +37,7 @@ pub(super) struct Worker {
     /// The slabs of a restored cluster may still lie in its parent's store.
     pub(super) stores: Stores,
     pub(super) queues: Queues,
+    pub(super) coordinators: Coordinators,
 }
 
 pub(super) fn brokers(topic: &NewTopic) -> BTreeSet<BrokerId> {
@@ -97,7 +99,11 @@ impl Worker {
         if let Err(error) = self.restores.on_disk(directory::clear_scratch).await {
             tracing::warn!(%error, "the files of an interrupted restore are not removed");
         }
-        tokio::join!(self.take_work(), self.direct());
+        tokio::join!(
+            self.take_work(),
+            self.direct(),
+            Box::pin(self.release_guards())
+        );
     }
 
     fn life(&self) -> (BrokerId, i64) {
@@ -219,7 +225,10 @@ impl Worker {
             None => self.lay_out(job, topic, tracked, stop).await?,
         };
         tracked.edit(|of| of.bytes = bytes);
-        let copied = self.offer_slabs((job, topic), &tiered, tracked);
+        let copied = async {
+            Box::pin(self.commit_offsets(job, topic)).await?;
+            self.offer_slabs((job, topic), &tiered, tracked).await
+        };
         let outcome = stop.run_until_cancelled(copied).await.unwrap_or(Ok(()));
         *laid_out = Some((tiered, bytes));
         outcome
@@ -382,6 +391,8 @@ pub(super) mod tests {
             }),
             started_ms: 0,
             ended_ms: None,
+            original: None,
+            guard: None,
         }
     }
 

@@ -18,7 +18,7 @@ use uuid::Uuid;
 use super::report::{self, Reports};
 use super::tiered::Tiered;
 use super::trouble::{Refused, Trouble};
-use super::{Restores, contents, view};
+use super::{Restores, contents, offsets, view};
 
 /// Shorter than the timeout of the admin client.
 const PLAN_TIMEOUT: Duration = Duration::from_secs(20);
@@ -125,7 +125,7 @@ impl Restores {
         let stream_topic =
             broker_queue::stream::own_topic_name(&order.object.vhost, &order.new_name);
         let new_topic = (TopicId(Uuid::new_v4()), stream_topic.as_str());
-        let planned = match plan(&parent, &self.0.metadata.image(), &order, new_topic) {
+        let mut planned = match plan(&parent, &self.0.metadata.image(), &order, new_topic) {
             Err(Refusal::NotFound(_)) => {
                 return Err(missing(&order, catalog.summary.point.time_ms));
             }
@@ -138,6 +138,18 @@ impl Restores {
             _ => Tiered::default(),
         };
         let local_bytes = tiered.local_bytes(&catalog, logs.iter().copied());
+        if let (State::LayingOut(topic), Some(original)) = (&planned.state, &mut planned.original) {
+            match offsets::read(store, (&catalog, &parent), topic).await {
+                Ok(offsets) => original.groups = offsets::count_groups(&offsets),
+                // The records are worth restoring without them.
+                Err(Trouble::Damage(damage)) => {
+                    planned
+                        .left_out
+                        .push(format!("the offsets of groups ({damage})"));
+                }
+                Err(trouble) => return Err(refused(trouble)),
+            }
+        }
         Ok(Job {
             source: contents::source(&catalog, |log| logs.contains(&log)),
             owner: parent.owners.get(&order.object).map(|of| Owner::clone(of)),
@@ -146,6 +158,8 @@ impl Restores {
             state: planned.state,
             started_ms: 0,
             ended_ms: None,
+            original: planned.original,
+            guard: None,
             order,
         })
     }

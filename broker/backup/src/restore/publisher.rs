@@ -5,7 +5,7 @@
 use std::io;
 use std::sync::Arc;
 
-use broker_queue::{Event, Message, Queues};
+use broker_queue::{Event, Message, Queues, Stats};
 use futures::StreamExt as _;
 use futures::stream::BoxStream;
 use machine::metadata::image::Queue;
@@ -16,7 +16,7 @@ use super::copy::check_room;
 use super::jobs::Worker;
 use super::report::Tracked;
 use super::trouble::{Trouble, pause};
-use super::{contents, directory};
+use super::{contents, directory, guards};
 use crate::source::queue_messages;
 
 /// Messages that wait for their confirms together.
@@ -39,12 +39,22 @@ impl Worker {
         let published = match &queue {
             Some(queue) => publish(&self.queues, queue, messages, tracked).await,
             // The metadata fail the job.
-            None => Ok(0),
+            None => Ok((0, Stats::default())),
         };
         let step = match published {
-            Ok(messages) => Step::Filled {
-                filling: *filling,
-                messages,
+            Ok((messages, stats)) => match job.original.as_ref().zip(queue) {
+                Some((original, queue)) => {
+                    let image = self.restores.0.metadata.image();
+                    Step::Reinstate {
+                        filling: *filling,
+                        messages,
+                        protection: original.protection(&image, &queue, guards::depth(&stats)),
+                    }
+                }
+                None => Step::Filled {
+                    filling: *filling,
+                    messages,
+                },
             },
             Err(Trouble::Passing(problem)) => {
                 tracing::warn!(restore = id, %problem, "the queue is filled again");
@@ -83,13 +93,13 @@ impl Worker {
     }
 }
 
-/// Returns the number of messages, all of which the queue has.
+/// Returns the number of messages, all of which the queue has, and its state.
 async fn publish(
     queues: &Queues,
     queue: &Arc<Queue>,
     mut messages: BoxStream<'static, io::Result<Message>>,
     tracked: &Tracked,
-) -> Result<u64, Trouble> {
+) -> Result<(u64, Stats), Trouble> {
     let (mut session, mut events) = queues.open();
     session.mark_as_restoring();
     let (channel, to) = (session.open_channel(), std::slice::from_ref(queue));
@@ -131,10 +141,11 @@ async fn publish(
         }
         session.capacity().await;
     }
-    match queues.stats(queue).await.map(|stats| stats.messages()) {
-        Ok(held) if held >= count => Ok(count),
-        Ok(held) => Err(Trouble::Disk(format!(
-            "the new queue has only {held} of {count} messages; check that nothing purges or limits it"
+    match queues.stats(queue).await {
+        Ok(stats) if stats.messages() >= count => Ok((count, stats)),
+        Ok(stats) => Err(Trouble::Disk(format!(
+            "the new queue has only {} of {count} messages; check that nothing purges or limits it",
+            stats.messages()
         ))),
         Err(error) => Err(Trouble::Passing(error.to_string())),
     }

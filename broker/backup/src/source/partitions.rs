@@ -30,7 +30,7 @@ use model::archive::LogKey;
 use model::{Epoch, Offset, TopicPartition};
 use parking_lot::Mutex;
 
-pub(crate) use self::layout::{Inherited, layout, layout_as};
+pub(crate) use self::layout::{Inherited, commits, layout, layout_as};
 pub(crate) use self::tiered::Tiers;
 use super::{Consolidated, Error, Source, Task};
 

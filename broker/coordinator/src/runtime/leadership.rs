@@ -6,7 +6,7 @@ use std::sync::{Arc, Weak};
 use broker_partition::{Handle, Role};
 use imbl::ordmap::DiffItem;
 use machine::metadata::image::Image;
-use model::TopicPartition;
+use model::{TopicId, TopicPartition};
 
 use super::shard::Request;
 use super::{Gone, Inner, Machine, journal, topic};
@@ -20,6 +20,7 @@ pub(super) async fn follow<M: Machine>(runtime: Weak<Inner<M>>) {
     let mut images = inner.metadata.watch();
     drop(inner);
     let mut names = images.borrow().topic_names.clone();
+    let mut awaited: Vec<(Arc<str>, TopicId)> = Vec::new();
     loop {
         let Some(inner) = runtime.upgrade() else {
             return;
@@ -36,7 +37,10 @@ pub(super) async fn follow<M: Machine>(runtime: Weak<Inner<M>>) {
                 } => Some((Arc::clone(name), *id)),
                 DiffItem::Add(..) => None,
             });
-        let gone: Gone = removed.collect();
+        let now = image.awaited_topics().map(|(name, id)| (name.into(), id));
+        let mut given_up = std::mem::replace(&mut awaited, now.collect());
+        given_up.retain(|of| !awaited.contains(of) && !image.topics.contains_key(&of.1));
+        let gone: Gone = removed.chain(given_up).collect();
         names = image.topic_names.clone();
         drop(image);
         if !gone.is_empty() {

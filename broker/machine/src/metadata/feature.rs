@@ -31,6 +31,7 @@
 //! Level 11 also has the bounds of tiered producers ([`super::tier::TieredProducers`]), and [`super::topology::declared`] arguments.
 //! From it on, shards count the records that a feed skips, jobs store their positions, and share groups store their stopped keys and their deletion.
 //! Level 11 also has the mandates of fed queues and of jobs ([`super::security::Mandate`]).
+//! Level 11 also restores an object under its old name as the [`super::restore::original`].
 //! From level 11 on, compaction also purges tombstones and markers while a replica is outside the ISR.
 //!
 //! A new cluster is at the newest level from its first broker on, as Kafka formats them.
@@ -97,7 +98,7 @@ const NO_REUSE_LEVEL: i16 = 10;
 fn level_of(command: &Command) -> i16 {
     match command {
         Command::Archive(request) => request.level().0,
-        Command::Restore(_) => super::restore::LEVEL.0,
+        Command::Restore(request) => request.level().0,
         Command::Link(_) => super::link::LEVEL.0,
         Command::Seal(_) | Command::DeleteUnusedExchange { .. } => super::seal::LEVEL.0,
         Command::DeclareFedQueue { .. } => super::topology::feed::LEVEL.0,

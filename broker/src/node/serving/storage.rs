@@ -148,7 +148,8 @@ impl Starting {
         fronts.spawn(restores.run_handovers(backups.clone(), roster.clone(), stop.clone()));
         if let Some(store) = backups.store() {
             let stores = (store.clone(), roster.remote().stores().clone());
-            fronts.spawn(restores.run_jobs(stores, storage.queues.clone(), stop.clone()));
+            let served = (storage.queues.clone(), storage.coordinators.clone());
+            fronts.spawn(restores.run_jobs(stores, served, stop.clone()));
         }
         backups
     }

@@ -36,6 +36,7 @@ const ARROWS: [(&str, &[&str]); 57] = [
             "api",
             "archive",
             "broker-config",
+            "broker-coordinator",
             "broker-metadata",
             "broker-partition",
             "broker-peer",

@@ -85,7 +85,7 @@ pub(crate) async fn layout_as(
     tokio::task::spawn_blocking(begin).await?
 }
 
-async fn commits(
+pub(crate) async fn commits(
     timeline: &Timeline,
     catalog: Arc<Catalog>,
     stored: &Image,

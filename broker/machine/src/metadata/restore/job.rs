@@ -14,6 +14,7 @@ use super::super::owner::{Kind, Owned, Owner};
 use super::super::{partition, queues, topic, topology};
 use super::Source;
 use super::cluster::is_among;
+use super::original::{Guard, Original};
 use super::tiers::{self, Stored};
 use crate::value::Table;
 
@@ -35,6 +36,12 @@ pub struct Job {
     pub state: State,
     pub started_ms: i64,
     pub ended_ms: Option<i64>,
+    /// Set for the old name.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub original: Option<Original>,
+    /// It outlasts the job.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub guard: Option<Guard>,
 }
 
 /// A user's request.
@@ -121,6 +128,14 @@ pub enum Step {
         reason: String,
     },
     Cancel,
+    /// As `Filled`, for a job with an [`Original`]. The queue gets its settings, and the overrides of a [`Guard`].
+    Reinstate {
+        filling: Filling,
+        messages: u64,
+        protection: Table,
+    },
+    /// Ends the [`Guard`].
+    Release,
 }
 
 impl Step {
@@ -144,7 +159,7 @@ impl Job {
         }
     }
 
-    fn new_topic(&self) -> Option<&NewTopic> {
+    pub(super) fn new_topic(&self) -> Option<&NewTopic> {
         match &self.state {
             State::LayingOut(topic) => Some(topic),
             _ => None,
@@ -247,9 +262,24 @@ pub(super) fn carry_out(
         (None, _) => return Err(Refusal::InvalidArgument(format!("no restore '{id}'"))),
         (Some(job), step) => (job, step),
     };
+    if step == Step::Release {
+        release(image, id, &job);
+        return Ok(());
+    }
     if !job.is_running() {
         return Ok(());
     }
+    let guard = match &step {
+        Step::Reinstate {
+            filling,
+            protection,
+            ..
+        } => Some(Guard {
+            queue_id: filling.queue_id,
+            overrides: protection.clone(),
+        }),
+        _ => None,
+    };
     let state = advance(image, &job, step, now_ms)?;
     let is_done = matches!(state, State::Done { .. });
     if let Some(filling) = job.filling() {
@@ -258,14 +288,30 @@ pub(super) fn carry_out(
             delete_queue(image, filling);
         }
     }
+    let guard = guard.filter(|_| is_done);
+    if let Some((original, guard)) = job.original.as_ref().zip(guard.as_ref()) {
+        original.reinstate(image, guard);
+    }
     let mut job = Job {
         state,
+        guard: guard.filter(|guard| !guard.overrides.is_empty()),
         ..Job::clone(&job)
     };
     job.ended_ms = (!job.is_running()).then_some(now_ms);
     image.restore.jobs.insert(id, Arc::new(job));
     forget_oldest(image);
     Ok(())
+}
+
+fn release(image: &mut Image, id: Arc<str>, job: &Job) {
+    if let Some((original, guard)) = job.original.as_ref().zip(job.guard.as_ref()) {
+        original.release(image, guard);
+        let job = Job {
+            guard: None,
+            ..job.clone()
+        };
+        image.restore.jobs.insert(id, Arc::new(job));
+    }
 }
 
 pub fn id_is_taken(id: &str) -> Refusal {
@@ -310,7 +356,13 @@ fn advance(image: &mut Image, job: &Job, step: Step, now_ms: i64) -> Result<Stat
                 }),
             }))
         }
-        (_, Step::Filled { filling, messages }) if job.filling() == Some(filling) => {
+        (
+            _,
+            Step::Filled { filling, messages }
+            | Step::Reinstate {
+                filling, messages, ..
+            },
+        ) if job.filling() == Some(filling) => {
             let messages = Some(messages);
             Ok(check_queue(image, filling).map_or_else(failed, |()| State::Done { messages }))
         }
@@ -348,6 +400,10 @@ fn create_topic(image: &mut Image, job: &Job, new: &NewTopic) -> Result<(), Refu
             converting_to: None,
             move_attempt: 0,
         };
+        let stream = match &job.original {
+            Some(original) => original.applied_to(&stream),
+            None => stream,
+        };
         image.next_queue_id += 1;
         if let Some(vhost) = image.vhosts.get_mut(vhost) {
             queues::insert(&mut Arc::make_mut(vhost).queues, stream);
@@ -375,7 +431,7 @@ fn replace_queue(
         quorum: new.is_quorum,
         home,
         durable: true,
-        auto_delete: false,
+        auto_delete: job.original.as_ref().is_some_and(|of| of.auto_delete),
         exclusive: None,
         arguments: new.arguments.clone(),
     };
@@ -404,7 +460,8 @@ fn delete_queue(image: &mut Image, filling: Filling) {
 
 fn forget_oldest(image: &mut Image) {
     let jobs = &mut image.restore.jobs;
-    let ended = || (jobs.iter()).filter_map(|(id, job)| Some((job.ended_ms?, Arc::clone(id))));
+    let unguarded = || jobs.iter().filter(|(_, job)| job.guard.is_none());
+    let ended = || unguarded().filter_map(|(id, job)| Some((job.ended_ms?, Arc::clone(id))));
     if let Some((_, id)) = ended().min().filter(|_| ended().count() > ENDED_MAX) {
         jobs.remove(&id);
     }

@@ -1,6 +1,6 @@
 //! Decides what a job makes of an object of a point. Only the result is logged, so these rules may change between builds.
 //!
-//! The new object lacks every setting that would drop its old data.
+//! The new object lacks every setting that would drop its old data. Only a queue under its old name gets them back, see [`super::original`].
 
 use std::sync::Arc;
 
@@ -8,12 +8,13 @@ use model::archive::LogKey;
 use model::{Epoch, TopicId, TopicPartition};
 
 use super::super::command::Refusal;
-use super::super::image::{ConfigResource, Image, Queue, QueueKind, Topic};
+use super::super::image::{ConfigResource, Destination, Image, Queue, QueueKind, Topic, Vhost};
 use super::super::owner::Kind;
 use super::super::topology::stream_bounds::TIERING;
 use super::super::topology::{SHOWN_TOPIC, retention};
 use super::super::{failure, tier};
 use super::job::{NewQueue, NewTopic, Order, State};
+use super::original::{self, Original};
 use super::tiers;
 use super::transplant::{is_local, replicas};
 use crate::ledger::Terms;
@@ -22,6 +23,8 @@ use crate::policy::{Matcher, PARKED_FROM, RESTORED_FROM};
 use crate::value::{Table, Value};
 
 const QUEUE_NAME_BYTES_MAX: usize = 255;
+/// Further bindings are only counted.
+const BINDINGS_NAMED_MAX: usize = 20;
 const RETENTION_KEYS: [&str; 2] = ["retention.ms", "retention.bytes"];
 const DROPPING_ARGUMENTS: [&str; 6] = [
     "x-expires",
@@ -39,6 +42,8 @@ pub struct Plan {
     /// The logs of the point that the job reads.
     pub logs: Vec<LogKey>,
     pub left_out: Vec<String>,
+    /// Its groups are not counted yet.
+    pub original: Option<Original>,
 }
 
 /// `parent` is the image of the point, and `live` the present one. `id` is for a new topic, and `stream_topic` is its name
@@ -54,10 +59,13 @@ pub fn plan(
 ) -> Result<Plan, Refusal> {
     let (object, new_name) = (&order.object, order.new_name.as_str());
     let missing = || Refusal::NotFound(object.name.as_str().into());
+    let is_original = new_name == object.name && live.level >= original::LEVEL;
     if object.kind != Kind::Queue {
         let found = parent.topic_names.get(object.name.as_str());
         let topic = found.and_then(|id| parent.topics.get(id));
-        return of_topic(parent, live, topic.ok_or_else(missing)?, (id, new_name));
+        let plan = of_topic(parent, live, topic.ok_or_else(missing)?, (id, new_name))?;
+        let original = is_original.then(Original::default);
+        return Ok(Plan { original, ..plan });
     }
     if new_name.is_empty() || new_name.len() > QUEUE_NAME_BYTES_MAX || new_name.starts_with("amq.")
     {
@@ -75,8 +83,11 @@ pub fn plan(
             queue.name
         )));
     }
-    let (mut arguments, mut left_out) =
-        kept_arguments(queue, Matcher::new(vhost).queue_arguments(queue));
+    // The queue of a ledger comes back as a plain one.
+    let mut original = (is_original && Terms::of(queue).is_none()).then(|| original_of(queue));
+    let effective = Matcher::new(vhost).queue_arguments(queue);
+    let (mut arguments, mut left_out) = kept_arguments(queue, effective, original.is_some());
+    left_out.extend(bindings(vhost, queue));
     let log = match queue.kind {
         _ if !queue.durable || queue.exclusive.is_some() => {
             return Err(Refusal::InvalidArgument(format!(
@@ -88,13 +99,27 @@ pub fn plan(
             let topic = parent.topics.get(&topic).ok_or_else(missing)?;
             let mut plan = of_topic(parent, live, topic, (id, stream_topic))?;
             if let State::LayingOut(topic) = &mut plan.state {
-                if !topic.is_tiered {
-                    arguments.retain(|name, _| !name.starts_with(TIERING));
+                let is_kept = |name: &str| topic.is_tiered || !name.starts_with(TIERING);
+                arguments.retain(|name, _| is_kept(name));
+                if let Some(original) = &mut original {
+                    original.arguments.retain(|name, _| is_kept(name));
+                    original
+                        .overrides
+                        .retain(|name, _| is_kept(name) && !is_dropping(name));
+                    // Clients may declare an overridden argument with any value.
+                    let bounds = original.arguments.keys().filter(|name| is_dropping(name));
+                    original
+                        .overrides
+                        .extend(bounds.map(|name| (name.clone(), Value::Void)));
                 }
                 topic.stream = Some(arguments);
             }
             left_out.append(&mut plan.left_out);
-            return Ok(Plan { left_out, ..plan });
+            return Ok(Plan {
+                left_out,
+                original,
+                ..plan
+            });
         }
         QueueKind::Classic { .. } => LogKey::Classic(queue.id),
         QueueKind::Quorum { shard } => LogKey::Shard(shard),
@@ -105,7 +130,10 @@ pub fn plan(
         overrides: None,
         ..Queue::clone(queue)
     };
-    check_policies(live, &new)?;
+    match original {
+        Some(_) => left_out.retain(|name| !is_dropping(name)),
+        None => check_policies(live, &new)?,
+    }
     let queue = NewQueue {
         from: queue.id,
         is_quorum: matches!(log, LogKey::Shard(_)),
@@ -118,6 +146,7 @@ pub fn plan(
         },
         logs: vec![log],
         left_out,
+        original,
     })
 }
 
@@ -176,21 +205,60 @@ fn of_topic(
         state: State::LayingOut(new),
         logs: (0..).zip(&topic.partitions).map(log).collect(),
         left_out,
+        original: None,
     })
 }
 
-/// The arguments of the new queue, and the names of those that it lacks.
-fn kept_arguments(queue: &Queue, mut arguments: Table) -> (Table, Vec<String>) {
-    let ties = [
-        PARKED_FROM,
-        SHOWN_TOPIC,
-        Terms::ARGUMENT,
-        retention::AGE,
-        retention::BYTES,
-    ];
+pub(super) fn is_dropping(argument: &str) -> bool {
+    DROPPING_ARGUMENTS.contains(&argument)
+}
+
+/// Whether the argument ties a queue to a topic or to a ledger, which the restore does not bring back.
+fn is_foreign(argument: &str) -> bool {
+    [SHOWN_TOPIC, Terms::ARGUMENT].contains(&argument) || argument.starts_with("x-source-")
+}
+
+fn original_of(queue: &Queue) -> Original {
+    let mut arguments = Table::clone(&queue.arguments);
+    // Below level 11 a restore under the old name leaves this mark.
+    let own_mark = Value::String(queue.name.to_string());
+    arguments
+        .retain(|name, value| !(is_foreign(name) || (name == RESTORED_FROM && *value == own_mark)));
+    Original {
+        arguments,
+        overrides: queue.overrides.as_deref().cloned().unwrap_or_default(),
+        auto_delete: queue.auto_delete,
+        groups: 0,
+    }
+}
+
+fn bindings(vhost: &Vhost, queue: &Queue) -> Vec<String> {
+    let destination = Destination::Queue(Arc::clone(&queue.name));
+    let lists = vhost.bindings.values();
+    let mut bindings = lists
+        .filter_map(|of| of.by_destination().get(&destination))
+        .flat_map(|list| list.iter());
+    let named = bindings.by_ref().take(BINDINGS_NAMED_MAX);
+    let mut named: Vec<String> = named
+        .map(|of| {
+            format!(
+                "the binding to exchange '{}' with key '{}'",
+                of.source, of.routing_key
+            )
+        })
+        .collect();
+    let more = bindings.count();
+    named.extend((more > 0).then(|| format!("{more} more of its bindings")));
+    named
+}
+
+/// The arguments with which the new queue is declared, and the names of those that it lacks.
+fn kept_arguments(queue: &Queue, mut arguments: Table, is_original: bool) -> (Table, Vec<String>) {
+    let of_original = [PARKED_FROM, retention::AGE, retention::BYTES];
     let is_left_out = |name: &&String| {
-        let name = name.as_str();
-        DROPPING_ARGUMENTS.contains(&name) || ties.contains(&name) || name.starts_with("x-source-")
+        is_dropping(name)
+            || is_foreign(name)
+            || (!is_original && of_original.contains(&name.as_str()))
     };
     let left_out: Vec<String> = arguments.keys().filter(is_left_out).cloned().collect();
     arguments.retain(|name, _| !left_out.contains(name));

@@ -1,3 +1,4 @@
+mod original;
 mod standby;
 
 use model::archive::{ManifestRef, ObjectName, PointRef};
@@ -266,6 +267,8 @@ fn job(live: &Cluster, kind: Kind, name: &str, new_name: &str) -> Result<Box<Job
         state: plan.state,
         started_ms: 0,
         ended_ms: None,
+        original: plan.original,
+        guard: None,
     }))
 }
 
