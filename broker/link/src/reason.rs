@@ -103,7 +103,7 @@ reasons! {
     }
     Diverged {
         KafkaPromotion: "The mirror ends behind the source.",
-        KafkaStops: "The source has truncated its log, as after an unclean election. A resync discards the mirror.",
+        KafkaStops: "The source has truncated its log, as after an unclean election. Or a forced recovery has stopped the mirror, and the source has not shown its last records. A resync discards the mirror.",
     }
     EndUnknown {
         RabbitMessages: "The end of a stream at the source cannot be read.",
@@ -317,10 +317,10 @@ reasons! {
         KafkaPromotion: "The registry is too slow to be compared while writes wait. A schema that was registered during the promotion is missing here. This is a warning.",
     }
     SchemasNotChecked {
-        KafkaCheck: "Only the first 64 MiB of schemas are checked.",
+        KafkaCheck: "Only the first 64 MiB of schemas are checked, and none of a registry that takes more than 200 s to read.",
     }
     SchemasNotCopied {
-        KafkaAclsAndSchemas: "The source's registry cannot be read, the name of a subject is not valid here, or the copy is not complete yet.",
+        KafkaAclsAndSchemas: "The source's registry cannot be read or cuts its list of subjects off, the name of a subject is not valid here, or the copy is not complete yet.",
     }
     ShareGroups {
         KafkaGroups: "The state of share groups is not copied. Set their start with `millrace group seek`.",

@@ -88,6 +88,8 @@ struct Watch {
     offsets: tokio::sync::Mutex<offsets::Sent>,
     schemas: tokio::sync::Mutex<schemas::Compared>,
     acls: tokio::sync::Mutex<()>,
+    /// It outlasts a pass, so that the next one does not run into the registry's limit again.
+    registry_pace: Arc<Mutex<registry::Pace>>,
 }
 
 /// One definition of a link from Kafka.

@@ -7,7 +7,7 @@ use api::http::Trust;
 use api::secret::Secret;
 use bytes::Bytes;
 use futures::future::BoxFuture;
-use reqwest::header::{ACCEPT, CONTENT_TYPE};
+use reqwest::header::{ACCEPT, CONTENT_TYPE, RETRY_AFTER};
 use reqwest::redirect::Policy;
 use reqwest::{Client, Method, RequestBuilder, Url};
 
@@ -39,6 +39,8 @@ pub struct HttpRequest {
 /// A response with any status. A redirect is returned as it is.
 pub struct HttpResponse {
     pub status: u16,
+    /// The header `Retry-After`.
+    pub retry_after: Option<String>,
     pub body: Bytes,
 }
 
@@ -80,7 +82,9 @@ impl Outbound {
                 }
                 body.extend_from_slice(&chunk);
             }
+            let retry_after = response.headers().get(RETRY_AFTER);
             Ok(HttpResponse {
+                retry_after: retry_after.and_then(|value| Some(value.to_str().ok()?.to_owned())),
                 status: response.status().as_u16(),
                 body: body.into(),
             })

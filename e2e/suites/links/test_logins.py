@@ -1,8 +1,10 @@
 """A link logs in to a real Kafka with each mechanism, and names the fix when it cannot."""
 
 import base64
+import contextlib
 import json
-import subprocess
+import select
+import socket
 import threading
 import time
 import urllib.parse
@@ -13,41 +15,47 @@ from lib.links import Link
 from lib.ports import free_port
 from lib.servers.peers import Kafka
 from lib.wait import until
-from link_case import LinkCase
+from link_case import LinkCase, certificate
 
-PASSWORD, CLIENT_SECRET = "pw-of ann=1", "secret-of-the-client"
+PASSWORD, CLIENT_SECRET = "pw-of ann=1", "secret+of%the client"
 SECURITY = "org.apache.kafka.common.security"
 SESSION_MS = 3000
+EXTENSIONS = "logicalCluster=lkc-1,identityPoolId=pool-2"
 ANN = {"username": "ann", "password": PASSWORD}
 WITHOUT_TLS = {"security.protocol": "SASL_PLAINTEXT"}
 
 
-def certificate(folder, name, issuer=None):
-    """Returns the certificate and its key, in PEM."""
-    crt, key = folder / f"{name}.crt", folder / f"{name}.key"
-    command = ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", f"/CN={name}", "-out", crt, "-keyout", key]
-    if issuer:
-        command += ["-CA", folder / f"{issuer}.crt", "-CAkey", folder / f"{issuer}.key"]
-        command += ["-addext", "basicConstraints=CA:FALSE", "-addext", "subjectAltName=IP:127.0.0.1"]
-    subprocess.run(command, check=True, capture_output=True)
-    return crt.read_text(), key.read_text()
-
-
 class Provider(BaseHTTPRequestHandler):
-    """A token endpoint. Its tokens have no signature, as Kafka's default validator expects."""
+    """A token endpoint. Its tokens have no signature, as Kafka's default validator expects.
+
+    At /strict it decodes the Basic header, as Keycloak does, and demands an audience, as Auth0 does."""
 
     def do_POST(self):
         form = urllib.parse.parse_qs(self.rfile.read(int(self.headers["Content-Length"])).decode())
-        is_known = self.headers["Authorization"] == "Basic " + base64.b64encode(f"link:{CLIENT_SECRET}".encode()).decode()
+        login = base64.b64decode(self.headers["Authorization"].removeprefix("Basic ")).decode()
+        if self.path == "/strict":
+            is_known = urllib.parse.unquote_plus(login) == f"link:{CLIENT_SECRET}" and form.get("audience") == ["kafka"]
+        else:
+            is_known = login == f"link:{CLIENT_SECRET}"
         parts = ({"alg": "none"}, {"sub": "link", "iat": int(time.time()) - 1, "exp": int(time.time()) + 600, "scope": form.get("scope", [])})
         token = "".join(base64.urlsafe_b64encode(json.dumps(part).encode()).decode().rstrip("=") + "." for part in parts)
-        self.server.issued.append(time.monotonic())
+        (self.server.issued if is_known else self.server.refused).append(time.monotonic())
         self.send_response(200 if is_known and form["grant_type"] == ["client_credentials"] else 401)
         self.end_headers()
         self.wfile.write(json.dumps({"access_token": token, "expires_in": 2}).encode())
 
     def log_message(self, *_):
         pass
+
+
+def relay(listener, port, sent):
+    """Passes one connection on to `port`, and keeps what the client has sent."""
+    with contextlib.suppress(OSError), listener.accept()[0] as client, socket.create_connection(("127.0.0.1", port)) as server:
+        listener.close()
+        while data := (ready := select.select([client, server], [], [])[0][0]).recv(1 << 16):
+            if ready is client:
+                sent.append(data)
+            (server if ready is client else client).sendall(data)
 
 
 def clients_of(port):
@@ -88,11 +96,12 @@ class Logins(LinkCase):
         }
         source.start([word for bits in (256, 512) for word in ("--add-scram", f"SCRAM-SHA-{bits}=[name=ann,password=scram-of-ann]")])
         cls.provider = ThreadingHTTPServer(("127.0.0.1", 0), Provider)
-        cls.provider.issued = []
+        cls.provider.issued, cls.provider.refused = [], []
         threading.Thread(target=cls.provider.serve_forever, daemon=True).start()
         cls.addClassCleanup(cls.provider.shutdown)
         url = f"http://127.0.0.1:{cls.provider.server_port}/token"
         cls.oauth = WITHOUT_TLS | {"oauth.token.url": url, "oauth.client.id": "link", "oauth.client.secret": CLIENT_SECRET, "oauth.scope": "read"}
+        cls.strict_oauth = cls.oauth | {"oauth.token.url": url.replace("/token", "/strict")}
 
     def link(self, target, name, listener, credentials):
         """A link that forwards, for the topic of its own name."""
@@ -107,6 +116,7 @@ class Logins(LinkCase):
             ("scram-256", "SASL", scram | WITHOUT_TLS | {"sasl.mechanism": "SCRAM-SHA-256"}),
             ("certificate", "MUTUAL", self.identity | trust),
             ("oauth", "SASL", self.oauth),
+            ("strict-oauth", "SASL", self.strict_oauth | {"oauth.audience": "kafka", "oauth.extensions": EXTENSIONS}),
         ):
             with self.subTest(name):
                 self.source.topic(name)
@@ -131,6 +141,7 @@ class Logins(LinkCase):
             ("BOTH", ANN | {"ca.crt": self.other_ca}, "check ca.crt"),
             ("MUTUAL", trust, "check tls.crt and tls.key"),
             ("SASL", self.oauth | {"oauth.client.secret": "wrong-password"}, "check oauth.client.id"),
+            ("SASL", self.strict_oauth, "oauth.audience"),
             ("SASL", self.oauth | {"oauth.scope": "other"}, "the scope of the token"),
             ("SASL", self.oauth | {"oauth.token.url": f"http://127.0.0.2:{self.provider.server_port}/"}, "is not allowed"),
         ):
@@ -139,6 +150,14 @@ class Logins(LinkCase):
                 self.assertFalse(report["is_ok"])
                 self.assertIn(fix, json.dumps(report))
                 self.assertNotIn("wrong-password", json.dumps(report))
+
+    def test_the_extensions_follow_the_token_in_the_first_message(self):
+        target, messages = self.target(), []
+        with socket.create_server(("127.0.0.1", 0)) as listener:
+            threading.Thread(target=relay, args=(listener, self.ports["SASL"], messages), daemon=True).start()
+            spec = {"bootstrap": [f"127.0.0.1:{listener.getsockname()[1]}"], "topics": {"include": ["*"]}}
+            Link(target, "relayed", {"kafka": spec}, self.oauth | {"oauth.extensions": EXTENSIONS}).check()
+        self.assertRegex(b"".join(messages), rb"n,,\x01auth=Bearer [\w.-]+\x01logicalCluster=lkc-1\x01identityPoolId=pool-2\x01\x01")
 
     def test_a_session_is_renewed_on_its_connection(self):
         target = self.target()
@@ -154,7 +173,10 @@ class Logins(LinkCase):
 
         until("the first copy", lambda: forwards_until(0) and target.values("renewed"))
         connections, later = clients_of(self.ports["SASL"]), time.monotonic() + 2 * SESSION_MS / 1000
+        refused = len(self.provider.refused)
         until("a login after two sessions", lambda: forwards_until(later))
+        # The provider takes only the secret that is not encoded, and the link remembers that.
+        self.assertEqual(len(self.provider.refused), refused)
         # Kafka closes a connection at the first request after its session has expired.
         self.assertEqual(connections - clients_of(self.ports["SASL"]), set())
         until("the copy", lambda: target.values("renewed") == sent)

@@ -9,7 +9,7 @@ use super::Error;
 use super::aws::AwsKeys;
 use super::token::OAuthClient;
 
-const GENERAL_KEYS: [&str; 7] = [
+const GENERAL_KEYS: [&str; 8] = [
     "security.protocol",
     "sasl.mechanism",
     "ca.crt",
@@ -17,6 +17,7 @@ const GENERAL_KEYS: [&str; 7] = [
     "tls.key",
     "registry.username",
     "registry.password",
+    "registry.ca.crt",
 ];
 const PASSWORD_KEYS: &[&str] = &["username", "password"];
 const OAUTH_KEYS: &[&str] = &[
@@ -24,6 +25,8 @@ const OAUTH_KEYS: &[&str] = &[
     "oauth.client.id",
     "oauth.client.secret",
     "oauth.scope",
+    "oauth.audience",
+    "oauth.extensions",
 ];
 const AWS_KEYS: &[&str] = &[
     "aws.region",
@@ -78,12 +81,29 @@ impl Login {
     pub fn from_credentials(credentials: &LinkCredentials) -> Result<Self, String> {
         let keys = Keys(credentials);
         keys.refuse_unknown()?;
+        if keys.text("registry.ca.crt").is_some() {
+            Self::registry_tls(credentials)?;
+        }
         let sasl = keys.sasl()?;
         let tls = match keys.wants_tls(sasl.is_some())? {
             true => Some(keys.tls()?),
             false => None,
         };
         Ok(Self { tls, sasl })
+    }
+
+    /// `ca.crt` also binds the registry, unless `registry.ca.crt` replaces it.
+    pub fn registry_tls(credentials: &LinkCredentials) -> Result<ClientTls, String> {
+        let keys = Keys(credentials);
+        match keys.text("registry.ca.crt") {
+            None => keys.tls(),
+            Some("public") => keys.tls_trusting(None),
+            Some(pem) if ClientTls::new(Some(pem), None).is_ok() => keys.tls_trusting(Some(pem)),
+            Some(_) => Err(
+                "registry.ca.crt in the Secret must be a PEM certificate, or the word `public`"
+                    .to_owned(),
+            ),
+        }
     }
 
     /// `None` for a source without TLS.
@@ -195,6 +215,12 @@ impl Keys<'_> {
                 id: text("oauth.client.id")?,
                 secret: Secret::new(text("oauth.client.secret")?),
                 scope: text("oauth.scope").ok(),
+                audience: text("oauth.audience").ok(),
+                extensions: self
+                    .text("oauth.extensions")
+                    .map(extensions)
+                    .transpose()?
+                    .unwrap_or_default(),
                 private_tls: self.text("ca.crt").map(|_| self.tls()).transpose()?,
             }),
             _ => Sasl::Aws(AwsKeys {
@@ -229,6 +255,10 @@ impl Keys<'_> {
     }
 
     fn tls(&self) -> Result<ClientTls, String> {
+        self.tls_trusting(self.text("ca.crt"))
+    }
+
+    fn tls_trusting(&self, ca_pem: Option<&str>) -> Result<ClientTls, String> {
         let identity = match (self.text("tls.crt"), self.text("tls.key")) {
             (Some(certificate), Some(key)) => Some((certificate, key)),
             (None, None) => None,
@@ -238,8 +268,27 @@ impl Keys<'_> {
                 );
             }
         };
-        ClientTls::new(self.text("ca.crt"), identity).map_err(|error| error.to_string())
+        ClientTls::new(ca_pem, identity).map_err(|error| error.to_string())
     }
+}
+
+/// Reads `name=value,name=value`. RFC 7628, section 3.1, allows only letters in a name, and reserves `auth`.
+fn extensions(text: &str) -> Result<Vec<(String, String)>, String> {
+    let parse = |pair: &str| {
+        let (name, value) = pair.split_once('=')?;
+        let (name, value) = (name.trim(), value.trim());
+        let is_valid = !["", "auth"].contains(&name)
+            && name.bytes().all(|byte| byte.is_ascii_alphabetic())
+            && !value.is_empty()
+            && value
+                .bytes()
+                .all(|byte| byte.is_ascii_graphic() || byte == b' ');
+        is_valid.then(|| (name.to_owned(), value.to_owned()))
+    };
+    let pairs: Option<Vec<_>> = text.split(',').map(parse).collect();
+    pairs.ok_or_else(|| {
+        "oauth.extensions in the Secret must have the form name=value,name=value; a name has only letters and is not auth, and a value is printable ASCII".to_owned()
+    })
 }
 
 fn web_url(url: String) -> Result<String, String> {
@@ -280,6 +329,25 @@ mod tests {
     }
 
     #[test]
+    fn an_extension_cannot_break_out_of_its_field() {
+        let pairs = [("cluster", "lkc-1"), ("pool", "a=b")]
+            .map(|(name, value)| (name.to_owned(), value.to_owned()));
+        assert_eq!(extensions("cluster=lkc-1, pool = a=b").unwrap(), pairs);
+        for text in [
+            "a",
+            "a=",
+            "=b",
+            "a_1=b",
+            "auth=b",
+            "a=b\x01auth=c",
+            "a=b\nc=d",
+            "a=b,",
+        ] {
+            assert!(extensions(text).is_err(), "{text:?}");
+        }
+    }
+
+    #[test]
     fn a_refusal_names_the_key_and_no_value() {
         for (extra, expected) in [
             (("pasword", "hunter2"), "unknown key \"pasword\""),
@@ -290,6 +358,7 @@ mod tests {
                 "does not use the key oauth.scope",
             ),
             (("tls.key", "hunter2"), "both tls.crt and tls.key"),
+            (("registry.ca.crt", "hunter2"), "or the word `public`"),
             (("password", ""), "needs the key password"),
         ] {
             let refusal = login(&[&ANN[..], &[extra]].concat()).unwrap_err();

@@ -36,13 +36,13 @@ pub(super) async fn log_in(
         Sasl::OAuth(client) => {
             let token = access.tokens.get(client, &access.outbound).await;
             let token = token.map_err(|cause| exchange.failure(cause))?;
-            let answer = exchange.bearer(token.expose()).await;
+            let answer = exchange.bearer(token.expose(), &client.extensions).await;
             if matches!(answer, Err(Error::Login { .. })) {
                 access.tokens.forget().await;
             }
             answer?
         }
-        Sasl::Aws(keys) => exchange.bearer(&keys.token(wall_ms())).await?,
+        Sasl::Aws(keys) => exchange.bearer(&keys.token(wall_ms()), &[]).await?,
     };
     let lifetime_ms = u64::try_from(last.session_lifetime_ms).ok();
     Ok(lifetime_ms.filter(|ms| *ms > 0).map(Duration::from_millis))
@@ -97,11 +97,18 @@ impl Exchange<'_> {
         }
     }
 
-    /// RFC 7628. A server refuses a token with a challenge that is not empty.
-    async fn bearer(&mut self, token: &str) -> Result<sasl_authenticate::Response, Error> {
-        let answer = self
-            .begin(format!("n,,\x01auth=Bearer {token}\x01\x01"))
-            .await?;
+    /// RFC 7628, with the extensions of KIP-342. A server refuses a token with a challenge that is not empty.
+    async fn bearer(
+        &mut self,
+        token: &str,
+        extensions: &[(String, String)],
+    ) -> Result<sasl_authenticate::Response, Error> {
+        let mut message = format!("n,,\x01auth=Bearer {token}\x01");
+        for (name, value) in extensions {
+            message.extend([name, "=", value, "\x01"]);
+        }
+        message.push('\x01');
+        let answer = self.begin(message).await?;
         match answer.auth_bytes.is_empty() {
             true => Ok(answer),
             false => Err(self.refused()),
@@ -134,7 +141,7 @@ impl Exchange<'_> {
         let advice = match self.sasl {
             Sasl::Plain(_) | Sasl::Scram(..) => "check username and password in the link's Secret",
             Sasl::OAuth(_) => {
-                "check that the source accepts the issuer, the audience and the scope of the token"
+                "check that the source accepts the issuer, the audience and the scope of the token, and whether it needs oauth.extensions in the link's Secret"
             }
             Sasl::Aws(_) => {
                 "check the aws keys in the link's Secret, and that their policy allows kafka-cluster:Connect"

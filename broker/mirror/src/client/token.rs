@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use api::secret::Secret;
 use broker_outbound::{ClientTls, HttpRequest, HttpResponse, Method, Outbound};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::Value;
 use tokio::sync::Mutex;
 use tokio::time::Instant;
@@ -11,6 +12,11 @@ use tokio::time::Instant;
 const RESPONSE_BYTES_MAX: usize = 256 << 10;
 /// A token is used for new logins during half of its lifetime, and for at most this long.
 const REUSE_MAX: Duration = Duration::from_secs(3_600);
+const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC
+    .remove(b'-')
+    .remove(b'.')
+    .remove(b'_')
+    .remove(b'~');
 
 #[derive(Clone)]
 pub(super) struct OAuthClient {
@@ -18,13 +24,24 @@ pub(super) struct OAuthClient {
     pub(super) id: String,
     pub(super) secret: Secret,
     pub(super) scope: Option<String>,
+    pub(super) audience: Option<String>,
+    /// They go to the source's brokers with the token.
+    pub(super) extensions: Vec<(String, String)>,
     /// Trusts the Secret's `ca.crt`.
     pub(super) private_tls: Option<ClientTls>,
 }
 
-/// The newest token of one source, with the end of its reuse.
+/// The tokens of one source.
 #[derive(Default)]
-pub(super) struct Tokens(Mutex<Option<(Secret, Instant)>>);
+pub(super) struct Tokens(Mutex<State>);
+
+#[derive(Default)]
+struct State {
+    /// With the end of its reuse.
+    newest: Option<(Secret, Instant)>,
+    /// The provider has accepted the id and the secret without encoding. Repeated refusals could lock the client out.
+    prefers_plain: bool,
+}
 
 impl Tokens {
     pub(super) async fn get(
@@ -32,43 +49,80 @@ impl Tokens {
         client: &OAuthClient,
         outbound: &Outbound,
     ) -> Result<Secret, String> {
-        let mut newest = self.0.lock().await;
-        if let Some((token, _)) = newest.as_ref().filter(|(_, until)| Instant::now() < *until) {
+        let mut state = self.0.lock().await;
+        if let Some((token, _)) = state
+            .newest
+            .as_ref()
+            .filter(|(_, until)| Instant::now() < *until)
+        {
             return Ok(token.clone());
         }
         let asked = Instant::now();
-        let response = client.ask(outbound).await;
-        let response =
-            response.map_err(|error| format!("there is no token from oauth.token.url: {error}"))?;
+        let failed = |error| format!("there is no token from oauth.token.url: {error}");
+        let (first, second) = (
+            client.basic(state.prefers_plain),
+            client.basic(!state.prefers_plain),
+        );
+        let mut response = client.ask(outbound, &first).await.map_err(failed)?;
+        if is_refusal(response.status) && first != second {
+            response = client.ask(outbound, &second).await.map_err(failed)?;
+            if response.status == 200 {
+                state.prefers_plain = !state.prefers_plain;
+            }
+        }
         let (token, lifetime) = parse(response.status, &response.body)?;
-        *newest = Some((token.clone(), asked + (lifetime / 2).min(REUSE_MAX)));
+        state.newest = Some((token.clone(), asked + (lifetime / 2).min(REUSE_MAX)));
         Ok(token)
     }
 
     /// The next login asks for a new token.
     pub(super) async fn forget(&self) {
-        *self.0.lock().await = None;
+        self.0.lock().await.newest = None;
     }
 }
 
 impl OAuthClient {
+    /// RFC 6749, section 2.3.1, encodes the id and the secret for the Basic header. Some providers do not decode them.
+    fn basic(&self, is_plain: bool) -> (String, Secret) {
+        let written = |text: &str| match is_plain {
+            true => text.to_owned(),
+            false => utf8_percent_encode(text, ESCAPED).to_string(),
+        };
+        (
+            written(&self.id),
+            Secret::new(written(self.secret.expose())),
+        )
+    }
+
     /// A source with a private CA often has an identity provider with a public certificate, so both are tried.
-    async fn ask(&self, outbound: &Outbound) -> Result<HttpResponse, broker_outbound::Error> {
-        match outbound.http(self.request(self.private_tls.clone())).await {
+    async fn ask(
+        &self,
+        outbound: &Outbound,
+        basic: &(String, Secret),
+    ) -> Result<HttpResponse, broker_outbound::Error> {
+        match outbound
+            .http(self.request(basic, self.private_tls.clone()))
+            .await
+        {
             Err(error) if self.private_tls.is_some() && self.url.starts_with("https://") => {
-                outbound.http(self.request(None)).await.map_err(|_| error)
+                outbound
+                    .http(self.request(basic, None))
+                    .await
+                    .map_err(|_| error)
             }
             response => response,
         }
     }
 
-    fn request(&self, tls: Option<ClientTls>) -> HttpRequest {
+    fn request(&self, basic: &(String, Secret), tls: Option<ClientTls>) -> HttpRequest {
         let mut form = vec![("grant_type".to_owned(), "client_credentials".to_owned())];
-        form.extend(self.scope.clone().map(|scope| ("scope".to_owned(), scope)));
+        for (name, value) in [("scope", &self.scope), ("audience", &self.audience)] {
+            form.extend(value.clone().map(|value| (name.to_owned(), value)));
+        }
         HttpRequest {
             method: Method::POST,
             url: self.url.clone(),
-            basic: Some((self.id.clone(), self.secret.clone())),
+            basic: Some(basic.clone()),
             form,
             body: None,
             tls,
@@ -77,13 +131,17 @@ impl OAuthClient {
     }
 }
 
+fn is_refusal(status: u16) -> bool {
+    matches!(status, 400 | 401 | 403)
+}
+
 /// The token and its lifetime. A token without a stated lifetime serves one login.
 fn parse(status: u16, body: &[u8]) -> Result<(Secret, Duration), String> {
     match status {
         200 => {}
-        400 | 401 | 403 => {
+        _ if is_refusal(status) => {
             return Err(format!(
-                "oauth.token.url answers with status {status}; check oauth.client.id, oauth.client.secret and oauth.scope in the link's Secret"
+                "oauth.token.url answers with status {status}; check oauth.client.id, oauth.client.secret, oauth.scope and oauth.audience in the link's Secret"
             ));
         }
         _ => return Err(format!("oauth.token.url answers with status {status}")),

@@ -260,8 +260,13 @@ impl Control {
         }
         if let Some(url) = &spec.registry {
             findings.extend(
-                self.check_schemas(&Registry::new(&self.outbound, url, credentials)?)
-                    .await,
+                self.check_schemas(&Registry::new(
+                    &self.outbound,
+                    url,
+                    credentials,
+                    Default::default(),
+                )?)
+                .await,
             );
         }
         findings.extend(left_out(spec));

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use api::admin::LinkFinding;
+use api::admin::{LinkFinding, is_never_copied};
 use api::config::{Scope, catalogue};
 use broker_link::Reason;
 use broker_link::finding::{listed, warning};
@@ -20,21 +20,6 @@ const INHERITED: [&str; 9] = [
     "message.timestamp.type",
     "millrace.key.version.header",
     "min.compaction.lag.ms",
-];
-/// Keys with these starts concern replication, placement, disks and tiering. Each cluster has its own.
-const OWN: [&str; 12] = [
-    "file.delete.delay.ms",
-    "flush.",
-    "follower.",
-    "internal.",
-    "leader.",
-    "local.retention.",
-    "millrace.group.owner",
-    "millrace.placement.",
-    "min.insync.replicas",
-    "preallocate",
-    "remote.",
-    "unclean.",
 ];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -58,10 +43,6 @@ pub(super) struct Choice {
     left_out: Vec<(String, &'static str)>,
 }
 
-fn is_own(key: &str) -> bool {
-    OWN.iter().any(|start| key.starts_with(start))
-}
-
 /// A check that is set here must not vanish because the source lacks it.
 fn is_schema_check(key: &str) -> bool {
     key.starts_with("millrace.schema.") || key.starts_with("confluent.")
@@ -81,7 +62,7 @@ impl Choice {
             }
             let reason = match catalogue(Scope::Topic).get(key) {
                 None => "Millrace has no such key",
-                Some(_) if is_own(key) => {
+                Some(_) if is_never_copied(key) => {
                     "replication, placement and storage are this cluster's own"
                 }
                 Some(definition) if definition.check(value).is_err() => {
@@ -111,7 +92,9 @@ impl Choice {
         let is_left_out = |key: &String| self.left_out.iter().any(|(own, _)| own == key);
         let removed = present
             .iter()
-            .filter(|(key, _)| !is_own(key) && !is_left_out(key) && !self.copied.contains_key(key))
+            .filter(|(key, _)| {
+                !is_never_copied(key) && !is_left_out(key) && !self.copied.contains_key(key)
+            })
             .filter(|(key, _)| !is_schema_check(key))
             .map(|(key, _)| (key.clone(), None));
         let set = (self.copied.iter())

@@ -256,6 +256,8 @@ impl Control {
     }
 
     async fn poll_schemas(&self, session: &Session, watch: &Watch) {
+        // A changed spec may name another registry.
+        *watch.registry_pace.lock() = Default::default();
         while session.spec.registry.is_some() {
             let began = Instant::now();
             if self.contact(session, watch).await.is_none() {

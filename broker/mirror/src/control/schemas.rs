@@ -15,9 +15,10 @@ use machine::metadata::command::Command;
 use machine::metadata::image::Image;
 use machine::metadata::link;
 use machine::metadata::registry::{self, Config, Mode, Place, Request, name};
+use tokio::time::timeout;
 
 use super::member::{Member, members};
-use super::registry::{Listing, Registry};
+use super::registry::{Fetched, Listing, Registry};
 use super::{Control, Session, Watch, link_command};
 
 /// The versions that are known to be equal on both sides, with their ids. They are not fetched again.
@@ -25,6 +26,8 @@ pub(super) type Compared = BTreeMap<Place, i32>;
 
 /// Schemas that one pass holds in memory.
 const FETCHED_BYTES_MAX: usize = 64 << 20;
+/// A client waits 300 s for the whole check.
+const CHECK_TIMEOUT: Duration = Duration::from_secs(200);
 const END_IMPORT_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Whether a link still copies schemas.
@@ -124,17 +127,13 @@ fn to_configure(local: &registry::Registry, listing: &Listing) -> Vec<(String, O
 }
 
 /// The versions that are not compared yet, by id. A reference so usually comes before its referrer.
-async fn fetch_new(
-    source: &Registry,
-    listing: &Listing,
-    compared: &Compared,
-) -> Result<(Vec<(Place, Arc<Given>)>, bool), String> {
+async fn fetch_new(source: &Registry, listing: &Listing, compared: &Compared) -> Fetched {
     let places = listing
         .places()
         .filter(|place| !compared.contains_key(place));
-    let (mut fetched, is_complete) = source.versions(places.collect(), FETCHED_BYTES_MAX).await?;
-    fetched.sort_by_key(|(_, given)| given.id);
-    Ok((fetched, is_complete))
+    let mut fetched = source.versions(places.collect(), FETCHED_BYTES_MAX).await;
+    fetched.versions.sort_by_key(|(_, given)| given.id);
+    fetched
 }
 
 impl Control {
@@ -160,14 +159,22 @@ impl Control {
     pub(super) async fn check_schemas(&self, source: &Registry) -> Vec<LinkFinding> {
         let fetching = async {
             let listing = source.list().await?;
-            Ok::<_, String>((
-                fetch_new(source, &listing, &Compared::new()).await?,
-                listing.findings,
-            ))
+            let fetched = fetch_new(source, &listing, &Compared::new()).await;
+            Ok::<_, String>((fetched.versions, fetched.is_complete?, listing.findings))
         };
-        let ((fetched, is_complete), mut findings) = match fetching.await {
-            Ok(found) => found,
-            Err(why) => return not_copied(&why),
+        let (fetched, is_complete, mut findings) = match timeout(CHECK_TIMEOUT, fetching).await {
+            Ok(Ok(found)) => found,
+            Ok(Err(why)) => return not_copied(&why),
+            Err(_) => {
+                let message = format!(
+                    "No schema is checked, because reading the source's registry takes more than {CHECK_TIMEOUT:?}."
+                );
+                (
+                    Vec::new(),
+                    true,
+                    vec![warning(Reason::SchemasNotChecked, "", message)],
+                )
+            }
         };
         for (place, given) in fetched {
             findings.extend(
@@ -195,13 +202,14 @@ impl Control {
             return Vec::new();
         };
         let mut compared = watch.schemas.lock().await;
-        let copied = Box::pin(self.follow_registry(session, url, &mut compared)).await;
+        let copied = Box::pin(self.follow_registry(session, watch, url, &mut compared)).await;
         copied.unwrap_or_else(|why| not_copied(&why))
     }
 
     async fn follow_registry(
         &self,
         session: &Session,
+        watch: &Watch,
         url: &str,
         compared: &mut Compared,
     ) -> Result<Vec<LinkFinding>, String> {
@@ -211,6 +219,7 @@ impl Control {
             &self.outbound,
             url,
             &credentials.map_err(|error| error.to_string())?,
+            watch.registry_pace.clone(),
         )?;
         let listing = source.list().await?;
         let image = self.metadata.image();
@@ -227,9 +236,10 @@ impl Control {
                 .version(subject, *number)
                 .is_some_and(|of| of.id == *id)
         });
-        let (fetched, is_complete) = fetch_new(&source, &listing, compared).await?;
-        let mut findings = self.import_all(fetched, compared).await;
-        if !is_complete {
+        let fetched = fetch_new(&source, &listing, compared).await;
+        let mut findings = self.import_all(fetched.versions, compared).await;
+        // A failure replaces the conflicts, because a schema's reference may be among the missing versions.
+        if !fetched.is_complete? {
             findings.extend(not_copied("the next pass copies the rest"));
         }
         for (subject, number) in to_delete(&self.metadata.image().registry, &listing, compared) {
