@@ -2,6 +2,8 @@
 
 import collections
 import contextlib
+import hashlib
+import hmac
 import http.client
 import http.server
 import random
@@ -9,10 +11,28 @@ import socket
 import ssl
 import threading
 import time
+import urllib.parse
 from typing import Any
 
 FAULTS = ("delay", "unavailable", "cut_body", "lose_answer")
 DELAY_S_MAX = 0.3
+ENCRYPTION = "x-amz-server-side-encryption"
+NO_CHECKSUM = b"<Error><Code>InvalidRequest</Code><Message>Content-MD5 OR x-amz-checksum- HTTP header is required</Message></Error>"
+
+
+def without_encryption(method: str, target: str, headers: dict[str, str], secret: str) -> dict[str, str]:
+    """The headers of an S3 request without those of its KMS key, signed again."""
+    kept = {name.lower(): value for name, value in headers.items() if not name.lower().startswith(ENCRYPTION)}
+    credential = kept["authorization"].split("Credential=")[1].split(",")[0]
+    scope, (path, _, query) = credential.split("/", 1)[1], target.partition("?")
+    names = sorted(name for name in kept if name == "host" or name.startswith("x-amz-"))
+    query = urllib.parse.urlencode(sorted(urllib.parse.parse_qsl(query, keep_blank_values=True)), quote_via=urllib.parse.quote)
+    request = [method, path, query, *(f"{name}:{kept[name]}" for name in names), "", ";".join(names), kept["x-amz-content-sha256"]]
+    text = ["AWS4-HMAC-SHA256", kept["x-amz-date"], scope, hashlib.sha256("\n".join(request).encode()).hexdigest()]
+    digest = f"AWS4{secret}".encode()
+    for part in [*scope.split("/"), "\n".join(text)]:
+        digest = hmac.digest(digest, part.encode(), "sha256")
+    return kept | {"authorization": f"AWS4-HMAC-SHA256 Credential={credential}, SignedHeaders={';'.join(names)}, Signature={digest.hex()}"}
 
 
 class Proxy(http.server.ThreadingHTTPServer):
@@ -30,7 +50,12 @@ class Proxy(http.server.ThreadingHTTPServer):
         self.is_away = False
         # A refused create-if-absent is answered as a success.
         self.ignores_conditions = False
-        # How often each fault and each method has happened.
+        # An upload without a checksum is refused, as by a bucket with Object Lock.
+        self.is_locked = False
+        # With the store's secret key, requests lose their KMS key. Answers to these methods confirm it all the same.
+        self.kms_secret: str | None = None
+        self.confirms_kms: tuple[str, ...] = ()
+        # How often each fault and each method has happened. Parts and uploads with a checksum count as "part" and "checksum".
         self.counts: collections.Counter[str] = collections.Counter()
         self.random = random.Random(1)
         threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
@@ -68,13 +93,23 @@ class Handler(http.server.BaseHTTPRequestHandler):
             return self.answer(503, [], b"<Error><Code>SlowDown</Code></Error>")
         if fault == "delay":
             time.sleep(self.server.random.uniform(0, DELAY_S_MAX))
+        if self.command == "PUT":
+            has_checksum = any(name.lower().startswith(("content-md5", "x-amz-checksum-")) for name in self.headers)
+            if self.server.is_locked and not has_checksum:
+                return self.answer(400, [], NO_CHECKSUM)
+            self.server.counts.update(checksum=has_checksum, part="partNumber=" in self.path)
+        sent = dict(self.headers)
+        if self.server.kms_secret:
+            sent = without_encryption(self.command, self.path, sent, self.server.kms_secret)
         # The header Host stays, because it is signed.
         with contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.server.upstream_port)) as upstream:
-            upstream.request(self.command, self.path, body or None, dict(self.headers))
+            upstream.request(self.command, self.path, body or None, sent)
             response = upstream.getresponse()
             status, headers, body = response.status, response.getheaders(), response.read()
         if status == 412 and self.server.ignores_conditions:
             status, headers, body = 200, [("ETag", '"0"')], b""
+        if self.command in self.server.confirms_kms:
+            headers.append((ENCRYPTION, "aws:kms"))
         if fault != "lose_answer":
             self.answer(status, headers, body, is_cut=fault == "cut_body")
 

@@ -132,6 +132,37 @@ class S3(Refusals, Case):
         self.check_problem(store, "the KMS key", {"millrace.object.store.kms.key": "alias/absent"})
         self.assertIn("has no backup", store.command("list").stderr)
 
+    def check_parts(self, cluster, store):
+        values = records(40, 500_000)
+        cluster.topic("large")
+        cluster.brokers[0].stop()
+        cluster.settings["millrace.backup.enable"] = "false"
+        cluster.start()
+        cluster.produce("large", values)
+        cluster.brokers[0].stop()
+        cluster.settings["millrace.backup.enable"] = "true"
+        cluster.start()
+        cluster.await_point()
+        cluster.kill()
+        self.assertGreaterEqual(store.proxy.counts["part"], 3)
+        self.assertTrue(self.restored(store).values("large") == values)
+
+    def test_a_kms_key_must_be_confirmed_for_a_put_but_not_for_a_multipart_upload(self):
+        store = self.remote()
+        store.proxy.kms_secret = store.keys["AWS_SECRET_ACCESS_KEY"]
+        cluster = self.check_problem(store, "ignores the KMS key", {"millrace.object.store.kms.key": "alias/backups"})
+        store.proxy.confirms_kms = ("PUT",)
+        self.check_parts(cluster, store)
+
+    def test_uploads_get_a_checksum_once_a_locked_bucket_asks_for_it(self):
+        store = self.remote()
+        cluster = self.backed_up(store)
+        cluster.await_point()
+        self.assertEqual(store.proxy.counts["checksum"], 0)
+        store.proxy.is_locked = True
+        cluster.await_point()
+        self.check_parts(cluster, store)
+
     def test_the_command_line_takes_the_usual_variables(self):
         store = self.remote()
         cluster = self.backed_up(store)
