@@ -153,6 +153,7 @@ pub(crate) fn plan(image: &Image, survivors: &Survivors) -> Option<(Order, Recov
     });
     let (mut order, mut report) = (Order::default(), RecoveryReport::default());
     let mut to_start = BTreeSet::new();
+    let has_data = |id: &&BrokerId| survivors.get(id).is_some_and(|survivor| !survivor.is_empty);
     for (name, group, shard) in [metadata].into_iter().chain(shards) {
         let copies = Copies::of(survivors, group, |id| {
             shard.is_none_or(|shard| shard.is_carried_by(id))
@@ -164,7 +165,8 @@ pub(crate) fn plan(image: &Image, survivors: &Survivors) -> Option<(Order, Recov
         forced.directory = forced
             .source
             .and_then(|(id, _)| Some(survivors.get(&id)?.incarnation));
-        to_start.extend(voters.into_iter().filter(|id| !survivors.contains_key(id)));
+        // An empty voter answers only between its start and its exit.
+        to_start.extend(voters.iter().filter(|id| !has_data(id)).copied());
         report.groups.push(RecoveredGroup {
             group: name,
             source: forced.source.map(|(id, _)| id.0),
@@ -191,7 +193,6 @@ pub(crate) fn plan(image: &Image, survivors: &Survivors) -> Option<(Order, Recov
         .iter()
         .any(|forced| forced.group == GroupId::METADATA);
     order.resumes = image.has_forced_recovery();
-    let has_data = |id: &&BrokerId| survivors.get(id).is_some_and(|survivor| !survivor.is_empty);
     report.kept = survivors.keys().filter(has_data).map(|id| id.0).collect();
     report.fenced = image
         .brokers

@@ -62,3 +62,12 @@ fn a_damaged_copy_is_discarded_however_long() {
     assert_eq!(order.groups[0].discards, [(BrokerId(1), Some((1, 9)))]);
     assert_eq!((order.groups[0].term, report.to_start), (9, vec![2]));
 }
+
+#[test]
+fn an_empty_voter_is_listed_to_start_also_while_it_answers() {
+    let mut empty = survivor(1, 0, false);
+    empty.1.is_empty = true;
+    let survivors = [survivor(0, 5, true), empty].into();
+    let (_, report) = plan(&Image::genesis(), &survivors).expect("no majority");
+    assert_eq!(report.to_start, [1, 2]);
+}
