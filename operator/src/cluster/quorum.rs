@@ -6,7 +6,10 @@ use std::collections::BTreeMap;
 
 use api::admin;
 use crds::argument::Argument;
+use crds::broker_cluster::{BrokerClusterStatus, RollPhase};
 use crds::condition::Finding;
+
+use super::pods;
 
 /// `True` while the metadata survives the loss of any one disk.
 const METADATA_REPLICATED: &str = "MetadataReplicated";
@@ -37,22 +40,60 @@ pub(super) fn remaining(before: i32, replicas: i32, voting: &[i32]) -> i32 {
     if has_shrunk { before.min(most) } else { before }
 }
 
+/// The next step for a cluster whose voters are no majority.
+pub(super) const NO_MAJORITY: &str = "the metadata quorum has no majority: start the missing brokers, or see spec.recovery if their disks are lost for good";
+
+/// The voters that are not known to have the log. A broker is ready and unfenced only with it, and a roll keeps the disk.
+fn missing(seen: &admin::Cluster, status: &BrokerClusterStatus) -> Vec<i32> {
+    let roll = status
+        .roll
+        .as_ref()
+        .filter(|roll| roll.phase == RollPhase::Rolling);
+    let restarting = roll.and_then(|roll| pods::ordinal_of(&roll.current.as_ref()?.pod));
+    let has_log = |id: i32| {
+        let pod = status.brokers.iter().find(|broker| broker.id == id);
+        let is_unfenced = seen
+            .brokers
+            .iter()
+            .any(|broker| broker.id == id && !broker.fenced);
+        let is_restarted = restarting == Some(id) && seen.cut_off.is_none();
+        pod.is_some_and(|pod| {
+            pod.lost_since.is_none() && (is_restarted || (pod.ready && is_unfenced))
+        })
+    };
+    seen.voters
+        .iter()
+        .copied()
+        .filter(|id| !has_log(*id))
+        .collect()
+}
+
 /// The condition [`METADATA_REPLICATED`]; unknown while no broker answers.
-pub(super) fn finding(seen: Option<&admin::Cluster>) -> Finding {
-    let (holds, reason, message) = match seen.map(|seen| seen.voters.len()) {
+pub(super) fn finding(seen: Option<&admin::Cluster>, status: &BrokerClusterStatus) -> Finding {
+    let counted = seen.map(|seen| (seen.voters.len(), missing(seen, status)));
+    let (holds, reason, message) = match counted {
         None => (None, "BrokersUnreachable", "no broker answers".to_owned()),
-        Some(voters @ ..3) => (
+        Some((voters @ ..3, _)) => (
             Some(false),
             "TooFewVoters",
             format!(
                 "one lost disk loses the metadata, and with it every topic and queue: the quorum has {voters} of the 3 voters that it needs; run at least 3 brokers"
             ),
         ),
-        Some(voters) => (
-            Some(true),
-            "Replicated",
-            format!("{voters} voters hold the metadata"),
-        ),
+        Some((voters, missing)) => match voters - missing.len() {
+            holding @ ..3 => (
+                Some(false),
+                "VotersMissing",
+                format!(
+                    "the metadata is known to be on {holding} of {voters} voters, and not on the brokers {missing:?}; see the condition Ready"
+                ),
+            ),
+            holding => (
+                Some(true),
+                "Replicated",
+                format!("{holding} voters hold the metadata"),
+            ),
+        },
     };
     Finding {
         kind: METADATA_REPLICATED,
@@ -89,25 +130,39 @@ mod tests {
         assert_eq!(remaining(3, 2, &[]), 3);
     }
 
+    /// Each voter is a character: `y` serves, `n` is not ready, `f` is fenced, and `r` is being restarted by a roll.
+    fn judged(voters: &str) -> (Option<bool>, String) {
+        let voters = || (0..).zip(voters.chars());
+        let broker = |(id, state): (i32, char)| json!({ "id": id, "epoch": 1, "incarnation": "", "endpoints": [], "fenced": state == 'f', "draining": false, "leaders": 0, "replicas": 0 });
+        let pod = |(id, state): (i32, char)| json!({ "id": id, "pod": format!("main-{id}"), "ready": matches!(state, 'y' | 'f') });
+        let roll = voters().find(|(_, state)| *state == 'r').map(|(id, _)| {
+            json!({ "target": "t", "phase": "Rolling", "done": 0, "total": 3, "current": { "pod": format!("main-{id}"), "uid": "u" } })
+        });
+        let seen = json!({
+            "cluster_id": "", "index": 1, "answered_by": 0, "controller": 0,
+            "voters": Vec::from_iter(voters().map(|(id, _)| id)), "brokers": Vec::from_iter(voters().map(broker)),
+            "partitions": admin::PartitionCounts::default(),
+        });
+        let status = json!({ "brokers": Vec::from_iter(voters().map(pod)), "roll": roll });
+        let seen = serde_json::from_value(seen).unwrap();
+        let found = finding(Some(&seen), &serde_json::from_value(status).unwrap());
+        (found.holds, found.reason)
+    }
+
     #[test]
-    fn the_metadata_is_replicated_from_three_voters_on() {
-        let holds = |voters: &[i32]| {
-            let seen = admin::Cluster {
-                cluster_id: String::new(),
-                index: 0,
-                answered_by: 0,
-                controller: Some(0),
-                cut_off: None,
-                voters: voters.to_vec(),
-                growing: Vec::new(),
-                brokers: Vec::new(),
-                partitions: admin::PartitionCounts::default(),
-            };
-            finding(Some(&seen)).holds
-        };
-        assert_eq!(holds(&[0]), Some(false));
-        assert_eq!(holds(&[0, 1]), Some(false));
-        assert_eq!(holds(&[0, 1, 2]), Some(true));
-        assert_eq!(finding(None).holds, None);
+    fn the_metadata_is_replicated_while_three_voters_have_their_log() {
+        for (voters, holds, reason) in [
+            ("y", false, "TooFewVoters"),
+            ("yy", false, "TooFewVoters"),
+            ("yyy", true, "Replicated"),
+            ("yry", true, "Replicated"),
+            ("yyynn", true, "Replicated"),
+            ("ynn", false, "VotersMissing"),
+            ("yyf", false, "VotersMissing"),
+            ("yrn", false, "VotersMissing"),
+        ] {
+            assert_eq!(judged(voters), (Some(holds), reason.to_owned()), "{voters}");
+        }
+        assert_eq!(finding(None, &BrokerClusterStatus::default()).holds, None);
     }
 }

@@ -105,7 +105,7 @@ pub(super) fn state(
     let findings = [
         conditions::available(&observed),
         conditions::degraded(&observed),
-        quorum::finding(seen),
+        quorum::finding(seen, status),
         exposure::finding(&view.files(deployed), status),
     ];
     pass.findings.extend(findings);
@@ -124,10 +124,7 @@ fn summary(
     seen: Option<&api::admin::Cluster>,
 ) -> Summary {
     let going = |reason, message| Summary::Reconciling { reason, message };
-    let problems = status.brokers.iter().filter(|b| !b.ready).filter_map(|b| {
-        let problem = b.problem.as_ref()?;
-        Some(format!("; {}: {problem}", b.pod))
-    });
+    let is_cut_off = seen.is_some_and(|seen| seen.cut_off.is_some());
     let roll = status.roll.as_ref();
     match roll.map(|roll| (roll.phase, roll)) {
         Some((RollPhase::Rolling, roll)) => return going("Rolling", roll::describe(roll)),
@@ -137,7 +134,7 @@ fn summary(
     let is_serving = |broker: &&BrokerStatus| broker.ready && broker.id < replicas;
     let ready = status.brokers.iter().filter(is_serving).count();
     if count(ready) < replicas.into() {
-        let problems: String = problems.collect();
+        let problems = problems(&status.brokers, is_cut_off);
         let message = format!("{ready} of {replicas} brokers are ready{problems}");
         return going("BrokersNotReady", message);
     }
@@ -146,8 +143,11 @@ fn summary(
         return going("BrokersUnreachable", message);
     };
     if seen.controller.is_none() {
-        let message = "the metadata group has no leader".to_owned();
-        return going("NoController", message);
+        let message = match is_cut_off {
+            true => quorum::NO_MAJORITY,
+            false => "the metadata group has no leader",
+        };
+        return going("NoController", message.to_owned());
     }
     match roll.filter(|roll| roll.phase == RollPhase::Paused) {
         Some(roll) => Summary::Ready {
@@ -169,6 +169,28 @@ fn summary(
             },
         },
     }
+}
+
+/// Each problem once with its pods, and the next step if the brokers have no majority. Each part begins with a semicolon.
+fn problems(brokers: &[BrokerStatus], is_cut_off: bool) -> String {
+    let mut grouped: Vec<(&str, Vec<&str>)> = Vec::new();
+    for broker in brokers.iter().filter(|broker| !broker.ready) {
+        let Some(problem) = broker.problem.as_deref() else {
+            continue;
+        };
+        match grouped.iter_mut().find(|(known, _)| *known == problem) {
+            Some((_, pods)) => pods.push(&broker.pod),
+            None => grouped.push((problem, vec![&broker.pod])),
+        }
+    }
+    let names_recovery = grouped
+        .iter()
+        .any(|(problem, _)| problem.contains(trouble::RECOVERY_FIELD));
+    let parts = grouped
+        .iter()
+        .map(|(problem, pods)| format!("; {}: {problem}", pods.join(", ")));
+    let next = (is_cut_off && !names_recovery).then(|| format!("; {}", quorum::NO_MAJORITY));
+    parts.chain(next).collect()
 }
 
 /// The first few of `items`, and the number of the rest.
@@ -202,5 +224,18 @@ mod tests {
             .map(|b| (&*b.pod, b.problem.as_deref()))
             .collect();
         assert_eq!(listed, [("main-0", Some(NO_POD)), ("main-1", None)]);
+    }
+
+    #[test]
+    fn a_problem_and_the_way_to_a_recovery_each_stand_once() {
+        let told = |problem: &str, is_cut_off| {
+            let broker = |id| json!({ "id": id, "pod": format!("main-{id}"), "ready": false, "problem": problem });
+            let brokers: Vec<_> = serde_json::from_value(json!([broker(1), broker(2)])).unwrap();
+            problems(&brokers, is_cut_off)
+        };
+        assert_eq!(told("no node", false), "; main-1, main-2: no node");
+        for problem in ["no node", trouble::RECOVERY_FIELD] {
+            assert_eq!(told(problem, true).matches("spec.recovery").count(), 1);
+        }
     }
 }

@@ -35,6 +35,7 @@ pub(super) async fn step(pass: &mut Pass<'_>, view: &View) {
             Some(seen) => report_handover(pass, seen),
             None => keep_handover(pass),
         }
+        close_for_handover(&mut pass.findings);
     }
     if follows(pass.object) {
         report(pass, view, phase);
@@ -222,6 +223,19 @@ fn report_handover(pass: &mut Pass<'_>, seen: &Handover) {
     });
 }
 
+/// The brokers are ready and have a controller throughout a handover, but they take no write.
+fn close_for_handover(findings: &mut [Finding]) {
+    let Some(handover) = findings.iter().find(|of| of.kind == HANDED_OVER).cloned() else {
+        return;
+    };
+    let is_open = |of: &&mut Finding| of.kind == AVAILABLE && of.holds == Some(true);
+    if let Some(available) = findings.iter_mut().find(is_open) {
+        available.holds = handover.holds.map(|_| false);
+        available.reason = handover.reason;
+        available.message = format!("see the condition {HANDED_OVER}");
+    }
+}
+
 /// The resources of the cluster go on waiting while no broker answers.
 fn keep_handover(pass: &mut Pass<'_>) {
     let unknown = |_| Finding {
@@ -311,5 +325,26 @@ mod tests {
                 "{field} {phase:?}"
             );
         }
+    }
+
+    #[test]
+    fn a_cluster_is_not_available_in_any_phase_of_a_handover() {
+        let serving = Cause::new("Serving", "").finding(AVAILABLE, Some(true));
+        for (reason, handed_over, available) in [
+            ("HandingOver", Some(false), Some(false)),
+            (HANDED_OVER, Some(true), Some(false)),
+            ("NotObserved", None, None),
+        ] {
+            let handover = Cause::new(reason, "").finding(HANDED_OVER, handed_over);
+            let mut findings = [serving.clone(), handover];
+            close_for_handover(&mut findings);
+            assert_eq!(
+                (findings[0].holds, &*findings[0].reason),
+                (available, reason)
+            );
+        }
+        let mut alone = [serving.clone()];
+        close_for_handover(&mut alone);
+        assert_eq!(alone, [serving]);
     }
 }

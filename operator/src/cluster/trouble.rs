@@ -8,6 +8,10 @@ use super::retained;
 #[cfg(test)]
 mod tests;
 
+/// A broker advises this command. The operator's users give the same request in the spec.
+const RECOVERY_COMMAND: &str = "`millrace cluster recover --dry-run`";
+pub(super) const RECOVERY_FIELD: &str = "spec.recovery with dryRun: true";
+
 /// Something that keeps a pod from serving.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Trouble {
@@ -106,7 +110,8 @@ fn ended(container: &ContainerStatus) -> Option<String> {
         .message
         .as_deref()
         .and_then(|text| text.trim_end().lines().next_back())
-        .map(|line| line.strip_prefix("millrace: ").unwrap_or(line));
+        .map(|line| line.strip_prefix("millrace: ").unwrap_or(line))
+        .map(|line| line.replace(RECOVERY_COMMAND, RECOVERY_FIELD));
     Some(match (line, end.reason.as_deref()) {
         (_, Some("OOMKilled")) => "its memory limit killed it".to_owned(),
         (Some(line), _) => format!("it ended with code {}: {line}", end.exit_code),

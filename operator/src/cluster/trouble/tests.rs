@@ -83,3 +83,15 @@ fn a_pod_that_serves_or_was_stopped_well_has_no_trouble() {
         assert_eq!(of(&pod, None), None);
     }
 }
+
+#[test]
+fn the_advice_to_recover_names_the_field_in_place_of_the_command() {
+    let message = "millrace: the disk is empty: see `millrace cluster recover --dry-run`";
+    let end = json!({ "terminated": { "exitCode": 1, "message": message } });
+    let words = "it ended with code 1: the disk is empty: see spec.recovery with dryRun: true";
+    check(
+        json!({ "containerStatuses": [container(end, json!({}))] }),
+        words,
+        false,
+    );
+}
