@@ -90,6 +90,14 @@ impl Action for Link {
         report::observe(&mut status, seen);
         status.observed_at = time(now.as_millisecond());
         status.failed_over = cut_over::failed_over(&self.spec, &status.failed_over, &seen.members);
+        let settle = |last| cut_over::settled(last, &self.spec, &status.failed_over, &seen.members);
+        if let Some(settled) = status.cut_over.as_ref().and_then(settle) {
+            // The task's result goes only when the stored status has replaced it.
+            if self.status.as_ref().and_then(|of| of.cut_over.as_ref()) == Some(&settled) {
+                attempt::forget(self);
+            }
+            status.cut_over = Some(settled);
+        }
         // A fail-over needs neither the source nor its Secret.
         let due = cut_over::due(&self.spec, &status.failed_over, seen);
         let due = due.filter(|due| obstacle.is_none() || due.action == CutOverAction::FailOver);

@@ -110,6 +110,42 @@ pub(crate) fn end(attempt: CutOver, answer: Result<LinkReport, String>, now: Tim
     }
 }
 
+/// The record of an attempt that has ended, once no other will follow. The brokers finish a cut-over without its caller,
+/// so their members decide the result. `acted` is the result of [`failed_over`].
+pub(crate) fn settled(
+    last: &CutOver,
+    spec: &LinkSpec,
+    acted: &[String],
+    members: &[LinkMember],
+) -> Option<CutOver> {
+    let (patterns, is_done) = match last.action {
+        Action::FailOver => (
+            &spec.fail_over,
+            spec.fail_over.iter().all(|of| acted.contains(of)),
+        ),
+        Action::Promote => {
+            let mut selected = selected(&spec.promote, members).peekable();
+            (
+                &spec.promote,
+                selected.peek().is_some() && selected.all(is_promoted),
+            )
+        }
+    };
+    if last.result == Outcome::Running || !(is_done || patterns.is_empty()) {
+        return None;
+    }
+    let mut settled = CutOver {
+        next_attempt_at: None,
+        ..last.clone()
+    };
+    if last.result == Outcome::Failed && !patterns.is_empty() {
+        settled.result = Outcome::Succeeded;
+        settled.message = Some("The brokers have completed it.".to_owned());
+        settled.findings.clear();
+    }
+    Some(settled)
+}
+
 fn selected<'a>(
     patterns: &'a [String],
     members: &'a [LinkMember],

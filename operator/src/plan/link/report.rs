@@ -122,6 +122,7 @@ fn cutting_over(due: &Due, last: Option<&CutOver>) -> Cause {
 
 pub fn with_blocker(message: &str, findings: &[Finding]) -> String {
     match findings.iter().find(|finding| finding.blocking) {
+        Some(of) if of.subject.is_empty() => format!("{message} {}: {}", of.reason, of.message),
         Some(of) => format!("{message} {}, {}: {}", of.reason, of.subject, of.message),
         None => message.to_owned(),
     }

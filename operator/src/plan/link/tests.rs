@@ -1,5 +1,5 @@
 use api::admin::{LinkFinding, LinkMember, LinkReport, LinkState};
-use crds::link::{Action, LinkStatus};
+use crds::link::{Action, LinkStatus, Outcome};
 use k8s_openapi::jiff::Timestamp;
 use serde_json::{Value, json};
 
@@ -137,4 +137,49 @@ fn a_link_is_ready_only_while_it_does_all_that_the_spec_asks() {
         ..LinkFinding::default()
     });
     assert_eq!(told(json!({}), &conflict).1, "PartlyCopied");
+}
+
+#[test]
+fn an_unanswered_cut_over_gets_its_result_from_the_members() {
+    use LinkState::{Following, Promoted, Promoting};
+    for field in ["promote", "failOver"] {
+        let spec = link(json!({ field: ["a"] })).spec;
+        let due = cut_over::due(&spec, &[], &seen(Following, &[("a", Following)])).unwrap();
+        let running = cut_over::begin(&due, None, 1, at(0)).unwrap();
+        let failed = cut_over::end(running.clone(), Err("No answer.".to_owned()), at(0));
+        let settled = |last, spec: &LinkSpec, members: &[(&str, LinkState)]| {
+            let members = seen(Following, members).members;
+            let acted = cut_over::failed_over(spec, &[], &members);
+            let settled = cut_over::settled(last, spec, &acted, &members)?;
+            Some((settled.result, settled.next_attempt_at))
+        };
+        let done = [("a", Promoted), ("b", Following)];
+        assert_eq!(
+            settled(&failed, &spec, &done),
+            Some((Outcome::Succeeded, None))
+        );
+        assert_eq!(settled(&failed, &spec, &[("a", Promoting)]), None);
+        assert_eq!(settled(&failed, &spec, &[]), None);
+        assert_eq!(settled(&running, &spec, &done), None);
+        let withdrawn = link(json!({})).spec;
+        assert_eq!(
+            settled(&failed, &withdrawn, &[]),
+            Some((Outcome::Failed, None))
+        );
+    }
+}
+
+#[test]
+fn a_blocker_is_quoted_with_its_subject_only_if_it_has_one() {
+    let told = |subject: &str| {
+        let finding = LinkFinding {
+            reason: "Why".to_owned(),
+            subject: subject.to_owned(),
+            message: "Fix it.".to_owned(),
+            is_blocking: true,
+        };
+        report::with_blocker("Refused.", &report::findings([&finding]))
+    };
+    assert_eq!(told("a"), "Refused. Why, a: Fix it.");
+    assert_eq!(told(""), "Refused. Why: Fix it.");
 }
