@@ -404,9 +404,16 @@ spec:
     - jsonPath: .status.conditions[?(@.type=="Ready")].reason
       name: Reason
       type: string
+    - jsonPath: .status.conditions[?(@.type=="Available")].status
+      name: Available
+      type: string
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
+    - jsonPath: .status.conditions[?(@.type=="Available")].reason
+      name: Health
+      priority: 1
+      type: string
     - jsonPath: .status.image
       name: Image
       priority: 1
@@ -5512,9 +5519,16 @@ spec:
     - jsonPath: .status.conditions[?(@.type=="Ready")].reason
       name: Reason
       type: string
+    - jsonPath: .status.conditions[?(@.type=="Available")].status
+      name: Available
+      type: string
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
+    - jsonPath: .status.conditions[?(@.type=="Available")].reason
+      name: Health
+      priority: 1
+      type: string
     - jsonPath: .status.image
       name: Image
       priority: 1
@@ -8593,9 +8607,16 @@ spec:
     - jsonPath: .status.conditions[?(@.type=="Ready")].status
       name: Ready
       type: string
+    - jsonPath: .status.conditions[?(@.type=="Available")].status
+      name: Available
+      type: string
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
+    - jsonPath: .status.conditions[?(@.type=="Available")].reason
+      name: Health
+      priority: 1
+      type: string
     - jsonPath: .status.conditions[?(@.type=="Ready")].message
       name: Message
       priority: 1
@@ -9186,9 +9207,16 @@ spec:
     - jsonPath: .status.conditions[?(@.type=="Ready")].status
       name: Ready
       type: string
+    - jsonPath: .status.conditions[?(@.type=="Available")].status
+      name: Available
+      type: string
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
+    - jsonPath: .status.conditions[?(@.type=="Available")].reason
+      name: Health
+      priority: 1
+      type: string
     - jsonPath: .status.conditions[?(@.type=="Ready")].message
       name: Message
       priority: 1
@@ -9783,9 +9811,16 @@ spec:
     - jsonPath: .status.conditions[?(@.type=="Ready")].reason
       name: Reason
       type: string
+    - jsonPath: .status.conditions[?(@.type=="Available")].status
+      name: Available
+      type: string
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
+    - jsonPath: .status.conditions[?(@.type=="Available")].reason
+      name: Health
+      priority: 1
+      type: string
     - jsonPath: .status.conditions[?(@.type=="Ready")].message
       name: Message
       priority: 1
@@ -10167,9 +10202,16 @@ spec:
     - jsonPath: .status.conditions[?(@.type=="Ready")].reason
       name: Reason
       type: string
+    - jsonPath: .status.conditions[?(@.type=="Available")].status
+      name: Available
+      type: string
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
+    - jsonPath: .status.conditions[?(@.type=="Available")].reason
+      name: Health
+      priority: 1
+      type: string
     - jsonPath: .status.conditions[?(@.type=="Ready")].message
       name: Message
       priority: 1
@@ -10577,9 +10619,16 @@ spec:
     - jsonPath: .status.conditions[?(@.type=="Ready")].reason
       name: Reason
       type: string
+    - jsonPath: .status.conditions[?(@.type=="Available")].status
+      name: Available
+      type: string
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
+    - jsonPath: .status.conditions[?(@.type=="Available")].reason
+      name: Health
+      priority: 1
+      type: string
     - jsonPath: .status.conditions[?(@.type=="Ready")].message
       name: Message
       priority: 1
@@ -11263,9 +11312,16 @@ spec:
     - jsonPath: .status.conditions[?(@.type=="Ready")].reason
       name: Reason
       type: string
+    - jsonPath: .status.conditions[?(@.type=="Available")].status
+      name: Available
+      type: string
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
+    - jsonPath: .status.conditions[?(@.type=="Available")].reason
+      name: Health
+      priority: 1
+      type: string
     - jsonPath: .status.conditions[?(@.type=="Ready")].message
       name: Message
       priority: 1
@@ -12925,9 +12981,16 @@ spec:
     - jsonPath: .status.conditions[?(@.type=="Ready")].reason
       name: Reason
       type: string
+    - jsonPath: .status.conditions[?(@.type=="Available")].status
+      name: Available
+      type: string
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
+    - jsonPath: .status.conditions[?(@.type=="Available")].reason
+      name: Health
+      priority: 1
+      type: string
     - jsonPath: .status.conditions[?(@.type=="Ready")].message
       name: Message
       priority: 1
@@ -13482,9 +13545,16 @@ spec:
     - jsonPath: .status.conditions[?(@.type=="Ready")].reason
       name: Reason
       type: string
+    - jsonPath: .status.conditions[?(@.type=="Available")].status
+      name: Available
+      type: string
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
+    - jsonPath: .status.conditions[?(@.type=="Available")].reason
+      name: Health
+      priority: 1
+      type: string
     - jsonPath: .status.conditions[?(@.type=="Ready")].message
       name: Message
       priority: 1
@@ -14603,9 +14673,16 @@ spec:
     - jsonPath: .status.conditions[?(@.type=="Ready")].reason
       name: Reason
       type: string
+    - jsonPath: .status.conditions[?(@.type=="Available")].status
+      name: Available
+      type: string
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
+    - jsonPath: .status.conditions[?(@.type=="Available")].reason
+      name: Health
+      priority: 1
+      type: string
     - jsonPath: .status.conditions[?(@.type=="Ready")].message
       name: Message
       priority: 1
@@ -14905,9 +14982,16 @@ spec:
     - jsonPath: .status.conditions[?(@.type=="Ready")].reason
       name: Reason
       type: string
+    - jsonPath: .status.conditions[?(@.type=="Available")].status
+      name: Available
+      type: string
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
+    - jsonPath: .status.conditions[?(@.type=="Available")].reason
+      name: Health
+      priority: 1
+      type: string
     - jsonPath: .status.conditions[?(@.type=="Ready")].message
       name: Message
       priority: 1
@@ -15224,10 +15308,10 @@ spec:
       jsonPath: .status.replicationFactor
       name: RF
       type: integer
-    - jsonPath: .spec.minInSync
+    - jsonPath: .status.minInSync
       name: MinISR
       type: integer
-    - jsonPath: .spec.retention.time
+    - jsonPath: .status.retention
       name: Retention
       type: string
     - jsonPath: .status.conditions[?(@.type=="Ready")].status
@@ -15236,9 +15320,16 @@ spec:
     - jsonPath: .status.conditions[?(@.type=="Ready")].reason
       name: Reason
       type: string
+    - jsonPath: .status.conditions[?(@.type=="Available")].status
+      name: Available
+      type: string
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
+    - jsonPath: .status.conditions[?(@.type=="Available")].reason
+      name: Health
+      priority: 1
+      type: string
     - jsonPath: .status.conditions[?(@.type=="Ready")].message
       name: Message
       priority: 1
@@ -15730,6 +15821,11 @@ spec:
                 items:
                   type: string
                 type: array
+              minInSync:
+                description: The in-sync replicas that a write with acks=all needs,
+                  also if the spec leaves that to the cluster.
+                format: int32
+                type: integer
               name:
                 description: Name in the brokers.
                 type: string
@@ -15766,6 +15862,10 @@ spec:
               replicationFactor:
                 format: int32
                 type: integer
+              retention:
+                description: The retention time in effect, also if the spec leaves
+                  that to the cluster.
+                type: string
               tieredBytes:
                 description: Size of the tiered records in the object store. Present
                   only with spec.tiering.
@@ -15803,10 +15903,10 @@ spec:
       jsonPath: .status.replicationFactor
       name: RF
       type: integer
-    - jsonPath: .spec.minInSync
+    - jsonPath: .status.minInSync
       name: MinISR
       type: integer
-    - jsonPath: .spec.retention.time
+    - jsonPath: .status.retention
       name: Retention
       type: string
     - jsonPath: .status.conditions[?(@.type=="Ready")].status
@@ -15815,9 +15915,16 @@ spec:
     - jsonPath: .status.conditions[?(@.type=="Ready")].reason
       name: Reason
       type: string
+    - jsonPath: .status.conditions[?(@.type=="Available")].status
+      name: Available
+      type: string
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
+    - jsonPath: .status.conditions[?(@.type=="Available")].reason
+      name: Health
+      priority: 1
+      type: string
     - jsonPath: .status.conditions[?(@.type=="Ready")].message
       name: Message
       priority: 1
@@ -16309,6 +16416,11 @@ spec:
                 items:
                   type: string
                 type: array
+              minInSync:
+                description: The in-sync replicas that a write with acks=all needs,
+                  also if the spec leaves that to the cluster.
+                format: int32
+                type: integer
               name:
                 description: Name in the brokers.
                 type: string
@@ -16345,6 +16457,10 @@ spec:
               replicationFactor:
                 format: int32
                 type: integer
+              retention:
+                description: The retention time in effect, also if the spec leaves
+                  that to the cluster.
+                type: string
               tieredBytes:
                 description: Size of the tiered records in the object store. Present
                   only with spec.tiering.
@@ -16409,9 +16525,16 @@ spec:
     - jsonPath: .status.conditions[?(@.type=="Ready")].reason
       name: Reason
       type: string
+    - jsonPath: .status.conditions[?(@.type=="Available")].status
+      name: Available
+      type: string
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
+    - jsonPath: .status.conditions[?(@.type=="Available")].reason
+      name: Health
+      priority: 1
+      type: string
     - jsonPath: .status.conditions[?(@.type=="Ready")].message
       name: Message
       priority: 1
@@ -16433,8 +16556,7 @@ spec:
                     all resources with a prefix.
                   properties:
                     effect:
-                      default: Allow
-                      description: Deny wins over Allow.
+                      description: 'Deny wins over Allow. Absent: Allow.'
                       enum:
                       - Allow
                       - Deny
@@ -16480,8 +16602,8 @@ spec:
                       type: array
                       x-kubernetes-list-type: set
                     pattern:
-                      default: Literal
-                      description: Whether name is the whole name or a prefix.
+                      description: 'Whether name is the whole name or a prefix. Absent:
+                        Literal.'
                       enum:
                       - Literal
                       - Prefix
@@ -16506,7 +16628,8 @@ spec:
                     rule: (self.resource == 'Cluster') != has(self.name)
                   - message: 'pattern Prefix needs a name without *: for orders.*
                       write orders.'
-                    rule: self.pattern == 'Literal' || (has(self.name) && !self.name.endsWith('*'))
+                    rule: '!has(self.pattern) || self.pattern == ''Literal'' || (has(self.name)
+                      && !self.name.endsWith(''*''))'
                   - fieldPath: .operations
                     message: the operations on a Topic are All, Read, Write, Create,
                       Delete, Alter, Describe, DescribeConfigs, AlterConfigs
@@ -16990,9 +17113,16 @@ spec:
     - jsonPath: .status.conditions[?(@.type=="Ready")].reason
       name: Reason
       type: string
+    - jsonPath: .status.conditions[?(@.type=="Available")].status
+      name: Available
+      type: string
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
+    - jsonPath: .status.conditions[?(@.type=="Available")].reason
+      name: Health
+      priority: 1
+      type: string
     - jsonPath: .status.conditions[?(@.type=="Ready")].message
       name: Message
       priority: 1
@@ -17014,8 +17144,7 @@ spec:
                     all resources with a prefix.
                   properties:
                     effect:
-                      default: Allow
-                      description: Deny wins over Allow.
+                      description: 'Deny wins over Allow. Absent: Allow.'
                       enum:
                       - Allow
                       - Deny
@@ -17061,8 +17190,8 @@ spec:
                       type: array
                       x-kubernetes-list-type: set
                     pattern:
-                      default: Literal
-                      description: Whether name is the whole name or a prefix.
+                      description: 'Whether name is the whole name or a prefix. Absent:
+                        Literal.'
                       enum:
                       - Literal
                       - Prefix
@@ -17087,7 +17216,8 @@ spec:
                     rule: (self.resource == 'Cluster') != has(self.name)
                   - message: 'pattern Prefix needs a name without *: for orders.*
                       write orders.'
-                    rule: self.pattern == 'Literal' || (has(self.name) && !self.name.endsWith('*'))
+                    rule: '!has(self.pattern) || self.pattern == ''Literal'' || (has(self.name)
+                      && !self.name.endsWith(''*''))'
                   - fieldPath: .operations
                     message: the operations on a Topic are All, Read, Write, Create,
                       Delete, Alter, Describe, DescribeConfigs, AlterConfigs

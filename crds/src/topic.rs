@@ -55,12 +55,8 @@ pub const PARTITIONS_ADDED: &str = "PartitionsAdded";
         json_path = ".status.replicationFactor",
         description = "Replicas of each partition"
     ),
-    printcolumn(name = "MinISR", type_ = "integer", json_path = ".spec.minInSync"),
-    printcolumn(
-        name = "Retention",
-        type_ = "string",
-        json_path = ".spec.retention.time"
-    ),
+    printcolumn(name = "MinISR", type_ = "integer", json_path = ".status.minInSync"),
+    printcolumn(name = "Retention", type_ = "string", json_path = ".status.retention"),
     printcolumn(
         name = "Ready",
         type_ = "string",
@@ -72,9 +68,20 @@ pub const PARTITIONS_ADDED: &str = "PartitionsAdded";
         json_path = ".status.conditions[?(@.type==\"Ready\")].reason"
     ),
     printcolumn(
+        name = "Available",
+        type_ = "string",
+        json_path = ".status.conditions[?(@.type==\"Available\")].status"
+    ),
+    printcolumn(
         name = "Age",
         type_ = "date",
         json_path = ".metadata.creationTimestamp"
+    ),
+    printcolumn(
+        name = "Health",
+        type_ = "string",
+        json_path = ".status.conditions[?(@.type==\"Available\")].reason",
+        priority = 1
     ),
     printcolumn(
         name = "Message",
@@ -229,6 +236,12 @@ pub struct TopicStatus {
     pub partitions: Option<i32>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replication_factor: Option<i32>,
+    /// The in-sync replicas that a write with acks=all needs, also if the spec leaves that to the cluster.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub min_in_sync: Option<i32>,
+    /// The retention time in effect, also if the spec leaves that to the cluster.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub retention: Option<String>,
     /// Present while the brokers change the replication factor.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replication_change: Option<ReplicationChange>,

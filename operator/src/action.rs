@@ -15,7 +15,7 @@ use crds::condition::{Finding, PAUSE, PAUSED, Summary};
 use kube::{Resource, ResourceExt};
 
 use crate::controller::Reconciler;
-use crate::declared::{Cause, Installation, Surroundings, is_paused, reach};
+use crate::declared::{Cause, Installation, Surroundings, is_paused, keeps_objects, reach};
 use crate::desk::Desk;
 use crate::error::{Doing, Error, found};
 use crate::finalizer::{self, FORCE};
@@ -161,7 +161,9 @@ impl<K: Action> Actor<K> {
         let cluster = self.desk.directory.cluster(namespace, name);
         let has_cluster = cluster.is_some_and(|of| {
             of.meta().deletion_timestamp.is_none()
-                && of.valid().is_none_or(|of| object.may_withdraw(of))
+                && of
+                    .valid()
+                    .is_none_or(|of| keeps_objects(of).is_none() && object.may_withdraw(of))
         });
         let is_forced = object.annotations().get(FORCE).is_some_and(|v| v == "true");
         if finalizer::is_set(object) && object.needs_finalizer() && has_cluster && !is_forced {

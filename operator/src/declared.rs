@@ -48,7 +48,7 @@ pub use conditions::is_paused;
 pub(crate) use conditions::{Cause, Health};
 pub(crate) use confinement::{queue_demand, refusals_of, refused_uses, topic_demands};
 pub(crate) use installation::Installation;
-pub(crate) use reach::{awaits_restore, hands_over, reach};
+pub(crate) use reach::{awaits_restore, hands_over, keeps_objects, reach};
 pub(crate) use reconcile::Declarer;
 
 /// A kind that lives inside the brokers.
@@ -62,6 +62,8 @@ pub(crate) trait Declared: Kind + Footprint {
     const GRANTS_ACCESS: bool = false;
     /// The kind has a [`Self::revoke`] of its own.
     const AFFECTS_OTHERS: bool = false;
+    /// The wait after [`Self::prepare`] has ended a reconcile.
+    const PREPARE_INTERVAL: Duration = Duration::from_secs(15);
 
     fn cluster_ref(&self) -> &ClusterRef;
 
@@ -128,6 +130,11 @@ pub(crate) trait Declared: Kind + Footprint {
         brokers: &Admin,
         only_if: OnlyIf,
     ) -> impl Future<Output = Result<Removal, Error>> + Send;
+
+    /// A refusal of the name that the tenant's names do not cover. It is reported in place of another resource's claim.
+    fn refuse_name(&self, _cluster: &BrokerCluster) -> Option<Refusal> {
+        None
+    }
 
     /// Whether resources of an allowed namespace may compete with those of other namespaces for an object.
     fn trusts(_cluster: &Parsed<BrokerCluster>, _namespace: &str) -> bool {

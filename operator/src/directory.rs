@@ -1,7 +1,7 @@
 //! Where the brokers are: the clusters and their pods as the watch shows them, and an admin client per
 //! cluster.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use api::client::{Access, Admin};
@@ -31,6 +31,7 @@ pub(crate) struct Directory {
     pods: Store<Pod>,
     clients: Arc<Mutex<HashMap<Name, Client>>>,
     credentials: Arc<Mutex<HashMap<Name, Tls>>>,
+    without_controller: Arc<Mutex<HashSet<Name>>>,
 }
 
 struct Client {
@@ -46,6 +47,7 @@ impl Directory {
             pods,
             clients: Arc::default(),
             credentials: Arc::default(),
+            without_controller: Arc::default(),
         }
     }
 
@@ -135,10 +137,25 @@ impl Directory {
         lock(&self.credentials).insert(name(namespace, cluster), tls);
     }
 
+    /// Whether the cluster has been without a controller for longer than an election takes.
+    pub(crate) fn lacks_controller(&self, namespace: &str, cluster: &str) -> bool {
+        lock(&self.without_controller).contains(&name(namespace, cluster))
+    }
+
+    /// Returns whether that is a change.
+    pub(crate) fn set_lacks_controller(&self, name: &Name, lacks: bool) -> bool {
+        let mut clusters = lock(&self.without_controller);
+        match lacks {
+            true => clusters.insert(name.clone()),
+            false => clusters.remove(name),
+        }
+    }
+
     /// Drops the client and the certificate of a deleted cluster.
     pub(crate) fn forget(&self, name: &Name) {
         lock(&self.clients).remove(name);
         lock(&self.credentials).remove(name);
+        lock(&self.without_controller).remove(name);
     }
 }
 

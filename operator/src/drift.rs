@@ -39,6 +39,8 @@ use view::{Snapshot, Viewed};
 const GATHER: Duration = Duration::from_secs(2);
 /// Failed polls in a row after which the cluster counts as unreachable. A broker that stops fails one.
 const FAILURES_MAX: u32 = 3;
+/// Polls in a row without a controller after which that is no election.
+const ELECTION_POLLS: u32 = 3;
 
 /// Between two lists of groups. Lag in a status is for people and pipelines; alerts read the brokers' metrics.
 const GROUPS_INTERVAL: Duration = Duration::from_secs(30);
@@ -75,6 +77,7 @@ pub(crate) async fn follow(resources: &Resources, directory: &Directory) {
                     name,
                     index: None,
                     cut_off: None,
+                    polls_without_controller: 0,
                     queues_digest: None,
                     access: None,
                     tenancy: None,
@@ -101,6 +104,7 @@ struct Follower {
     index: Option<u64>,
     /// Of the broker that gave the snapshot.
     cut_off: Option<CutOff>,
+    polls_without_controller: u32,
     /// Digest of the queues in the snapshot.
     queues_digest: Option<u64>,
     /// The last [`view::access`] of the cluster.
@@ -173,6 +177,7 @@ impl Follower {
         }
         // Without a majority the index stands still, while partitions and queues stop serving.
         let cluster = admin.cluster().await.doing("describe the cluster")?;
+        self.note_controller(&cluster);
         // An index that went back is a cluster that lost its data: a change, too.
         if self.index == Some(changes.index) && self.cut_off == cluster.cut_off && !has_new {
             if lists_groups {
@@ -224,6 +229,17 @@ impl Follower {
         self.views = views;
         tokio::time::sleep(GATHER).await;
         Ok(())
+    }
+
+    fn note_controller(&mut self, cluster: &api::admin::Cluster) {
+        self.polls_without_controller = match cluster.controller {
+            Some(_) => 0,
+            None => self.polls_without_controller.saturating_add(1),
+        };
+        let lacks = cluster.cut_off.is_some() || self.polls_without_controller >= ELECTION_POLLS;
+        if self.directory.set_lacks_controller(&self.name, lacks) {
+            self.request_every_kind();
+        }
     }
 
     /// Asks for a reconcile of each resource with another view than before.

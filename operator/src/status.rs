@@ -115,7 +115,13 @@ pub(crate) async fn write<K: Kind>(
     if object.status() == Some(&status) {
         return Ok(Written::default());
     }
-    apply::<K>(client, object.meta(), &status, changed).await
+    Box::pin(apply_to_any_crd::<K>(
+        client,
+        object.meta(),
+        &status,
+        changed,
+    ))
+    .await
 }
 
 /// Replaces the conditions of an unreadable resource, and keeps the rest of its status.
@@ -162,6 +168,30 @@ struct StatusPatch<S> {
     status: S,
 }
 
+/// Fields that the CRDs of release 0.3.0 lack, each with its parent. The operator never reads them back.
+const NEWER_FIELDS: [(&str, &str); 3] = [("", "minInSync"), ("", "retention"), ("/restore", "id")];
+
+/// The API server refuses a whole status for one field that its CRD lacks. The status is then written without the newer fields.
+async fn apply_to_any_crd<K: Kind>(
+    client: &Client,
+    metadata: &ObjectMeta,
+    status: &K::Status,
+    changed: Vec<Finding>,
+) -> Result<Written, Error> {
+    let written = apply::<K>(client, metadata, status, changed.clone()).await;
+    let answer = written.as_ref().err().and_then(Error::answer);
+    if !answer.is_some_and(|answer| answer.message.contains("field not declared in schema")) {
+        return written;
+    }
+    let mut older = serde_json::to_value(status)?;
+    for (parent, field) in NEWER_FIELDS {
+        if let Some(parent) = older.pointer_mut(parent).and_then(|of| of.as_object_mut()) {
+            parent.remove(field);
+        }
+    }
+    apply::<K>(client, metadata, &older, changed).await
+}
+
 /// A resource that is gone is no error.
 async fn apply<K: Kind>(
     client: &Client,
@@ -199,4 +229,42 @@ pub(crate) fn namespaced<K: Kind>(
     let namespace = metadata.namespace.as_deref();
     let namespace = namespace.ok_or(Error::Incomplete("namespace"))?;
     Ok(Api::namespaced(client.clone(), namespace))
+}
+
+#[cfg(test)]
+mod tests {
+    use axum::http::StatusCode;
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_status_reaches_a_crd_that_lacks_its_newer_fields() {
+        let topic = json!({
+            "metadata": { "name": "t", "namespace": "shop", "resourceVersion": "2" },
+            "spec": { "clusterRef": { "name": "main" } },
+        });
+        let stored = topic.to_string();
+        let answer = move |body: String| {
+            let status = serde_json::from_str::<Value>(&body).unwrap()["status"].take();
+            assert_eq!(status["partitions"], 3);
+            let message = ".status.minInSync: field not declared in schema";
+            let refusal = json!({ "status": "Failure", "code": 500, "message": message });
+            std::future::ready(match status.get("minInSync").or(status.get("retention")) {
+                Some(_) => (StatusCode::INTERNAL_SERVER_ERROR, refusal.to_string()),
+                None => (StatusCode::OK, stored.clone()),
+            })
+        };
+        let client = Client::new(axum::Router::new().fallback(answer), "shop");
+        let topic: Topic = serde_json::from_value(topic).unwrap();
+        let status = json!({ "partitions": 3, "minInSync": 2, "retention": "1h" });
+        let written = write(
+            &client,
+            &topic,
+            serde_json::from_value(status).unwrap(),
+            &[],
+        )
+        .await;
+        assert_eq!(written.unwrap().version.as_deref(), Some("2"));
+    }
 }

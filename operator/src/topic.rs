@@ -1,5 +1,7 @@
 //! `Topic` resources.
 
+use std::time::Duration;
+
 use api::admin::{self, OwnedKind};
 use api::client::Admin;
 use crds::broker_cluster::Tenant;
@@ -8,17 +10,18 @@ use crds::topic::{Topic, TopicStatus};
 
 use crate::cluster::single_replica;
 use crate::declared::{
-    Applied, Declared, Gap, OnlyIf, Removal, Report, Surroundings, managed_by_its_fields,
+    Applied, Cause, Declared, Gap, OnlyIf, Removal, Report, Surroundings, managed_by_its_fields,
 };
 use crate::desk::Note;
 use crate::error::{Doing, Error, found};
 use crate::plan::Facts;
 use crate::plan::NEEDS_LEVEL;
-use crate::plan::topic::{Plan, plan, untiered};
+use crate::plan::topic::{Plan, alteration, plan, untiered};
 use crate::tenancy::quota::{self, Demand};
 use crate::tenancy::{Effect, Name, Use};
 
 pub mod alter;
+mod mirror;
 mod report;
 
 pub(crate) struct Seen {
@@ -33,6 +36,7 @@ impl Declared for Topic {
     type Seen = Seen;
     const OWNED: OwnedKind = OwnedKind::Topic;
     const NOUN: &'static str = "topic";
+    const PREPARE_INTERVAL: Duration = Duration::from_secs(5);
 
     managed_by_its_fields!(default adoption: Adopt);
 
@@ -54,10 +58,15 @@ impl Declared for Topic {
         seen: &mut Seen,
         around: Surroundings<'_>,
     ) -> Result<Option<Summary>, Error> {
-        if let Some(cluster) = around.cluster.valid() {
-            seen.default_factor = single_replica::default_factor(&cluster.spec);
+        let Some(cluster) = around.cluster.valid() else {
+            return Ok(None);
+        };
+        seen.default_factor = single_replica::default_factor(&cluster.spec);
+        if seen.topic.is_some() {
+            return Ok(None);
         }
-        Ok(None)
+        let obstacle = Box::pin(mirror::obstacle(self, cluster, around)).await?;
+        Ok(obstacle.map(Cause::reconciling))
     }
 
     fn seen_uses(seen: &Seen) -> Vec<Use> {
@@ -139,7 +148,7 @@ impl Declared for Topic {
             is_still_absent: false,
             notes: note.into_iter().collect(),
             refusals: altered.refusals,
-            is_partial: altered.is_partial,
+            is_partial: altered.is_partial || !after_promotion(self, topic).is_empty(),
         })
     }
 
@@ -150,6 +159,9 @@ impl Declared for Topic {
                 let mut report = report::of(&self.spec, before, topic, seen.grown_from, applied);
                 let warning = single_replica::of_topic(&self.spec, topic, seen.default_factor);
                 report.findings.extend(warning);
+                if let (Ok(ready), Some(link)) = (&mut report.ready, &topic.mirrored_by) {
+                    *ready = report::mirrored(ready, link, &after_promotion(self, topic));
+                }
                 report
             }
             None => Report::absent(before, Self::NOUN),
@@ -193,6 +205,17 @@ impl Declared for Topic {
 /// `min.insync.replicas` in effect.
 pub(crate) fn min_in_sync(topic: &admin::Topic) -> usize {
     usize::try_from(topic.min_insync_replicas).unwrap_or_default()
+}
+
+fn after_promotion(resource: &Topic, topic: &admin::Topic) -> Vec<String> {
+    if topic.mirrored_by.is_none() {
+        return Vec::new();
+    }
+    // The number of brokers matters only to the replication factor, which does not wait.
+    let facts = Facts {
+        brokers: usize::MAX,
+    };
+    alteration(&resource.spec, topic, &facts, managed(resource)).after_promotion
 }
 
 fn managed(topic: &Topic) -> &[String] {

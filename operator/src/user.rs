@@ -129,6 +129,11 @@ impl Declared for User {
         Ok(None)
     }
 
+    fn refuse_name(&self, cluster: &BrokerCluster) -> Option<Refusal> {
+        let refusal = tenancy::check(self, cluster, false).err();
+        refusal.filter(|refusal| refusal.field == "name")
+    }
+
     async fn revoke(&self, namespace: &str, around: Surroundings<'_>) -> Result<(), Error> {
         let (name, brokers) = (self.broker_name(), around.brokers);
         let Some(cluster) = around

@@ -211,7 +211,7 @@ pub use letter::{
 pub use link::{
     KafkaSource, Link, LinkCredentials, LinkFinding, LinkMember, LinkMessages, LinkReport,
     LinkRequest, LinkSelection, LinkSpec, LinkState, LinkStatus, MirrorWrites, NameFilter,
-    RabbitSource, matches_any, pattern_advice, unmatched_patterns,
+    RabbitSource, is_never_copied, matches_any, pattern_advice, unmatched_patterns,
 };
 pub use log_dir::{LogDir, LogDirs, ReplicaSize};
 pub use message::{

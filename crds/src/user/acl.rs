@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 #[x_kube(
     validation = Rule::new("(self.resource == 'Cluster') != has(self.name)")
         .message("an ACL needs a name, except for the resource Cluster, which has none"),
-    validation = Rule::new("self.pattern == 'Literal' || (has(self.name) && !self.name.endsWith('*'))")
+    validation = Rule::new("!has(self.pattern) || self.pattern == 'Literal' || (has(self.name) && !self.name.endsWith('*'))")
         .message("pattern Prefix needs a name without *: for orders.* write orders."),
     validation = only("Topic", "All, Read, Write, Create, Delete, Alter, Describe, DescribeConfigs, AlterConfigs"),
     validation = only("Group", "All, Read, Delete, Describe, DescribeConfigs, AlterConfigs"),
@@ -26,15 +26,17 @@ pub struct Acl {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 255))]
     pub name: Option<String>,
-    /// Whether name is the whole name or a prefix.
+    /// Whether name is the whole name or a prefix. Absent: Literal.
     #[serde(default)]
+    #[schemars(skip_serializing_if = "is_left_to_the_operator")]
     pub pattern: NamePattern,
     /// Kafka's operations. Read, Write, Delete and Alter also allow Describe.
     #[schemars(length(min = 1, max = 14))]
     #[x_kube(merge_strategy = ListMerge::Set)]
     pub operations: Vec<Operation>,
-    /// Deny wins over Allow.
+    /// Deny wins over Allow. Absent: Allow.
     #[serde(default)]
+    #[schemars(skip_serializing_if = "is_left_to_the_operator")]
     pub effect: Effect,
     /// The IP address of the client, or a CIDR range. Absent or *: every address.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -42,6 +44,12 @@ pub struct Acl {
     #[x_kube(validation = Rule::new("self.matches('^([*]|[0-9a-fA-F]*[.:][0-9a-fA-F:.]+(/[0-9]+)?)$')")
         .message("host is an IP address, a CIDR range or *, not a host name"))]
     pub host: Option<String>,
+}
+
+/// Keeps a default out of the schema. The API server would store it in the atomic list, and a server-side apply of the
+/// unchanged manifest would then conflict.
+fn is_left_to_the_operator<T>(_default: &T) -> bool {
+    true
 }
 
 /// An operation that no request checks on a resource would allow or deny nothing.

@@ -4,6 +4,7 @@ use std::fs;
 use std::path::Path;
 
 use crds::definition;
+use serde_json::Value;
 
 #[test]
 fn committed_yaml_is_what_the_types_render() {
@@ -62,4 +63,37 @@ fn every_status_starts_as_not_observed_and_every_kind_is_in_the_category() {
             d.kind
         );
     }
+}
+
+/// The paths of the defaults below `schema` that lie in a list or a map which server-side apply compares as a whole.
+fn atomic_defaults(schema: &Value, path: &str, is_atomic: bool) -> Vec<String> {
+    let own = (is_atomic && schema.get("default").is_some()).then(|| path.to_owned());
+    let is_atomic = is_atomic
+        || schema["x-kubernetes-map-type"] == "atomic"
+        || (schema["type"] == "array" && schema["x-kubernetes-list-type"] != "map");
+    let fields = schema["properties"].as_object().into_iter().flatten();
+    let fields = fields.map(|(name, inner)| (name.as_str(), inner));
+    let elements = ["items", "additionalProperties"]
+        .into_iter()
+        .filter_map(|key| Some((key, schema.get(key)?)));
+    let below = (fields.chain(elements))
+        .flat_map(|(name, inner)| atomic_defaults(inner, &format!("{path}.{name}"), is_atomic));
+    own.into_iter().chain(below).collect()
+}
+
+#[test]
+fn no_default_makes_an_unchanged_manifest_conflict_under_server_side_apply() {
+    for d in definition::all() {
+        let schema = &d.crd["spec"]["versions"][0]["schema"]["openAPIV3Schema"];
+        assert_eq!(atomic_defaults(schema, &d.kind, false), [""; 0]);
+    }
+}
+
+#[test]
+fn an_acl_means_the_same_with_and_without_the_defaults_that_releases_have_stored() {
+    let mut acl =
+        serde_json::json!({ "resource": "Topic", "name": "orders", "operations": ["Read"] });
+    let written: crds::user::Acl = serde_json::from_value(acl.clone()).unwrap();
+    (acl["pattern"], acl["effect"]) = ("Literal".into(), "Allow".into());
+    assert_eq!(written, serde_json::from_value(acl).unwrap());
 }

@@ -74,6 +74,16 @@ impl Health {
         Self::new(Some(false), Some(false), cause)
     }
 
+    /// A broker without a controller answers from its last metadata, and takes no write.
+    pub(super) fn without_controller(self) -> Self {
+        let message =
+            "the cluster has no controller; the condition Ready of the BrokerCluster says why";
+        match self.available {
+            Some(true) => Self::down(Cause::new("NoController", message)),
+            _ => self,
+        }
+    }
+
     pub(crate) fn unknown() -> Self {
         let message = "the operator has not observed the object; the condition Ready says why";
         Self::new(None, None, Cause::new("NotObserved", message))

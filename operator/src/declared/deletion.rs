@@ -14,7 +14,7 @@ use super::confinement::judge_uses;
 use super::guard::{CONFIRM, HELD};
 use super::ownership::Claim;
 use super::reconcile::Outcome;
-use super::{Cause, Declared, Declarer, OnlyIf, Removal, is_paused, name_of};
+use super::{Cause, Declared, Declarer, OnlyIf, Removal, is_paused, keeps_objects, name_of};
 use crate::desk::Note;
 use crate::directory::allows;
 use crate::error::Error;
@@ -81,6 +81,9 @@ impl<K: Declared> Declarer<K> {
         let Some(cluster) = cluster.filter(|_| deletes) else {
             return Ok(Verdict::Release(None));
         };
+        if let Some(why) = cluster.valid().and_then(keeps_objects) {
+            return retained(why);
+        }
         let is_allowed = allows(&cluster, &name_of(object).0);
         if !K::GRANTS_ACCESS && !is_allowed {
             return retained("its cluster does not allow this namespace");

@@ -81,6 +81,19 @@ pub(crate) fn awaits_restore(cluster: &BrokerCluster) -> bool {
         && !matches!(phase, Some(RestorePhase::Held | RestorePhase::Finished))
 }
 
+/// Why deleting a resource of `cluster` must delete nothing, if its data are not its own to change.
+pub(crate) fn keeps_objects(cluster: &BrokerCluster) -> Option<&'static str> {
+    let restore = cluster.status.as_ref().and_then(|of| of.restore.as_ref());
+    let has_own_data = restore.is_some_and(|restore| restore.phase == RestorePhase::Ignored);
+    if is_standby(cluster) {
+        Some("its cluster is a standby, whose data belong to the primary")
+    } else if hands_over(cluster) {
+        Some("its cluster hands its data over to a standby")
+    } else {
+        (awaits_restore(cluster) && !has_own_data).then_some("its cluster is being restored")
+    }
+}
+
 fn is_standby(cluster: &BrokerCluster) -> bool {
     let restore = cluster.status.as_ref().and_then(|of| of.restore.as_ref());
     restore.is_some_and(|restore| restore.phase == RestorePhase::Following)
@@ -138,6 +151,30 @@ mod tests {
             });
             let cluster = serde_json::from_value(cluster).unwrap();
             assert_eq!(awaits_restore(&cluster), waits, "{restore} {phase:?}");
+        }
+    }
+
+    #[test]
+    fn a_cluster_deletes_nothing_while_its_data_belong_to_another() {
+        let handed_over = json!([{
+            "type": HANDED_OVER, "status": "True", "reason": HANDED_OVER, "message": "",
+            "lastTransitionTime": "2030-01-01T00:00:00Z",
+        }]);
+        for (phase, conditions, keeps) in [
+            ("Following", json!([]), true),
+            ("Copying", json!([]), true),
+            ("Finished", handed_over, true),
+            ("Finished", json!([]), false),
+            ("Held", json!([]), false),
+            ("Ignored", json!([]), false),
+        ] {
+            let cluster = json!({
+                "metadata": {},
+                "spec": { "storage": { "size": "1Gi" }, "restore": { "from": { "url": "s3://old" }, "follow": true } },
+                "status": { "restore": { "phase": phase, "percent": 0 }, "conditions": conditions },
+            });
+            let cluster = serde_json::from_value(cluster).unwrap();
+            assert_eq!(keeps_objects(&cluster).is_some(), keeps, "{phase}");
         }
     }
 }

@@ -236,6 +236,18 @@ impl<K: Declared> Declarer<K> {
             self.cache.set_recorded(object, None);
         }
         let history = object.history();
+        let refused_name = || {
+            refused(
+                cluster
+                    .valid()
+                    .and_then(|of| object.refuse_name(of))
+                    .as_slice(),
+            )
+        };
+        let claim = match claim {
+            Claim::Pending(_) | Claim::Refused(_) => refused_name().map_or(claim, Claim::Refused),
+            claim => claim,
+        };
         let recorded_origin = match claim {
             Claim::Held { created: true } => Some(Origin::Created),
             Claim::Held { created: false } | Claim::Inherited => Some(Origin::Adopted),
@@ -261,7 +273,10 @@ impl<K: Declared> Declarer<K> {
             manages: origin.is_some(),
         };
         if let Some(summary) = object.prepare(&mut seen, around).await? {
-            return Ok(Outcome::unobserved(object, summary));
+            return Ok(Outcome {
+                again: Some(K::PREPARE_INTERVAL),
+                ..Outcome::unobserved(object, summary)
+            });
         }
         let found = judge_uses(K::seen_uses(&seen), &name_of(object).0, cluster, brokers).await?;
         if let Some(cause) = refused(&found.refusals) {
@@ -454,10 +469,14 @@ impl<K: Declared> Declarer<K> {
         let Outcome {
             status,
             summary,
-            health,
+            mut health,
             findings,
             ..
         } = outcome;
+        let (namespace, cluster) = object.cluster();
+        if self.desk.directory.lacks_controller(namespace, cluster) {
+            health = health.without_controller();
+        }
         let findings = conditions::findings(object, &summary, &health, findings);
         let written = self.desk.write(object, status, &summary, findings).await;
         self.cache.remember(object, written?);

@@ -63,7 +63,8 @@ impl Snapshot {
         let entry = |topic: &admin::Topic| {
             let health = |p: &admin::Partition| (p.replicas.len(), p.isr.len(), p.leader.is_some());
             let partitions: Vec<_> = topic.partitions.iter().map(health).collect();
-            let settings = (&topic.configs, topic.min_insync_replicas);
+            let in_effect = (topic.min_insync_replicas, topic.retention_ms);
+            let settings = (&topic.configs, in_effect, &topic.mirrored_by);
             let placement = topic.placement.as_ref().map(|p| {
                 let factor = (p.replication_factor, p.factor_pending);
                 (factor, p.moving > 0, p.misplaced, &p.zones)

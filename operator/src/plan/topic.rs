@@ -14,6 +14,7 @@ use crds::topic::{
 use super::Facts;
 use super::Refusal;
 
+pub(crate) mod mirror;
 #[cfg(test)]
 mod tests;
 
@@ -36,6 +37,8 @@ pub struct Alteration {
     pub grows: Option<(usize, i32)>,
     /// `minInSync` waits for new replicas. Set now, it could fail writes with `acks=all`.
     pub deferred: Option<ConfigChange>,
+    /// Changes of a mirror that wait for its promotion, as `what: have -> want`. Its link would undo them.
+    pub after_promotion: Vec<String>,
     pub refusals: Vec<Refusal>,
 }
 
@@ -106,15 +109,23 @@ pub fn alteration(
     managed_before: &[String],
 ) -> Alteration {
     let mut plan = Alteration::default();
+    let is_mirror = topic.mirrored_by.is_some();
     match factor(spec, topic, facts) {
         Ok(factor) => plan.factor = factor,
         Err(refusal) => plan.refusals.push(refusal),
     }
     match grows(spec, topic) {
+        Ok(Some((from, to))) if is_mirror => plan
+            .after_promotion
+            .push(format!("partitions: {from} -> {to}")),
         Ok(grows) => plan.grows = grows,
         Err(refusal) => plan.refusals.push(refusal),
     }
     for change in config_changes(spec, topic, managed_before) {
+        if is_mirror && !admin::is_never_copied(&change.key) {
+            plan.after_promotion.push(change.describe());
+            continue;
+        }
         let unit = unit(&change.key).to_owned();
         plan.configs.entry(unit).or_default().push(change);
     }

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use api::admin::{self, Named, PartitionName};
 use crds::condition::Finding;
+use crds::duration::Duration;
 use crds::topic::{self as resource, PARTITIONS_ADDED, ReplicationChange, TopicSpec, TopicStatus};
 
 use super::min_in_sync;
@@ -68,6 +69,8 @@ pub(super) fn of(
         topic_id: Some(topic.id.clone()),
         partitions: Some(number(partitions)),
         replication_factor: Some(number(factor)),
+        min_in_sync: Some(number(min_in_sync(topic).min(factor))),
+        retention: retention(topic),
         replication_change: (pending > 0).then(|| ReplicationChange {
             target: number(target),
             partitions_left: number(pending),
@@ -93,6 +96,28 @@ pub(super) fn of(
         findings: warning.into_iter().collect(),
         again: None,
     }
+}
+
+/// A mirror is ready, because its promotion may be weeks away.
+pub(super) fn mirrored(declared: &Cause, link: &str, after_promotion: &[String]) -> Cause {
+    let mut message = format!(
+        "{}; the topic is a mirror of the link {link}",
+        declared.message
+    );
+    if !after_promotion.is_empty() {
+        message += "; these changes wait for its promotion: ";
+        message += &after_promotion.join(", ");
+    }
+    Cause::new("Mirrored", message)
+}
+
+/// In the notation of the spec. Brokers of release 0.3.0 tell it only if the topic sets it.
+fn retention(topic: &admin::Topic) -> Option<String> {
+    let own = || topic.configs.get("retention.ms")?.parse().ok();
+    Some(match topic.retention_ms.or_else(own)? {
+        ..0 => "Unlimited".to_owned(),
+        millis => Duration::from_millis(millis).to_string(),
+    })
 }
 
 /// A config stays managed until it is reset, and becomes managed once it has the spec's value.

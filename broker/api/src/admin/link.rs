@@ -48,6 +48,28 @@ impl NameFilter {
     }
 }
 
+/// Keys with these starts concern replication, placement, disks and tiering. Each cluster has its own.
+const NEVER_COPIED: [&str; 12] = [
+    "file.delete.delay.ms",
+    "flush.",
+    "follower.",
+    "internal.",
+    "leader.",
+    "local.retention.",
+    "millrace.group.owner",
+    "millrace.placement.",
+    "min.insync.replicas",
+    "preallocate",
+    "remote.",
+    "unclean.",
+];
+
+/// Whether a link leaves this config of a mirror to the cluster that has the mirror.
+#[must_use]
+pub fn is_never_copied(key: &str) -> bool {
+    NEVER_COPIED.iter().any(|start| key.starts_with(start))
+}
+
 /// Whether one of `patterns` matches all of `name`. In a pattern, `*` stands for any text.
 pub fn matches_any(patterns: &[String], name: &str) -> bool {
     patterns.iter().any(|pattern| matches(pattern, name))

@@ -27,6 +27,12 @@ pub struct Topic {
     pub configs: BTreeMap<String, String>,
     /// `min.insync.replicas` in effect.
     pub min_insync_replicas: i32,
+    /// `retention.ms` in effect. Absent from release 0.3.0.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub retention_ms: Option<i64>,
+    /// The link that sets the topic's partitions and configs. Absent after the promotion, and from release 0.3.0.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub mirrored_by: Option<String>,
     /// Absent from brokers of level 8.
     #[serde(default)]
     pub placement: Option<TopicPlacement>,

@@ -199,6 +199,7 @@ async fn topic_is_created_with_defaults_grown_and_never_shrunk() {
     assert_eq!(made.object.partitions.len(), 1);
     assert_eq!(made.object.replication_factor(), 3);
     assert_eq!(made.object.min_insync_replicas, 2);
+    assert_eq!(made.object.retention_ms, Some(604_800_000));
 
     let spec = TopicSpec {
         partitions: Some(4),
@@ -209,6 +210,7 @@ async fn topic_is_created_with_defaults_grown_and_never_shrunk() {
     assert_eq!(grown.outcome, Outcome::Altered);
     assert_eq!(grown.object.partitions.len(), 4);
     assert_eq!(grown.object.configs["retention.ms"], "1000");
+    assert_eq!(grown.object.retention_ms, Some(1000));
     let again = admin.put_topic("t", &spec).await.unwrap();
     assert_eq!(again.outcome, Outcome::Unchanged);
 

@@ -233,17 +233,24 @@ async fn get(api: &Api, name: &str) -> Result<Topic, Failure> {
     })
 }
 
-/// Resolves this one key. All settings of a topic are too slow for a walk over all topics.
 pub(super) fn min_insync(config: &broker_config::Config, image: &Image, name: &str) -> usize {
+    resolved(config, image, name, "min.insync.replicas").unwrap_or(1)
+}
+
+/// Resolves this one key. All settings of a topic are too slow for a walk over all topics.
+fn resolved<T: std::str::FromStr>(
+    config: &broker_config::Config,
+    image: &Image,
+    name: &str,
+    key: &str,
+) -> Option<T> {
     let value = with_layers(
         config,
         image,
         &ConfigResource::Topic(name.into()),
-        |layers| catalogue(Scope::Topic).value("min.insync.replicas", layers),
+        |layers| catalogue(Scope::Topic).value(key, layers),
     );
-    value
-        .and_then(|value| value.trim().parse().ok())
-        .unwrap_or(1)
+    value?.trim().parse().ok()
 }
 
 fn shown(parts: &super::Parts, image: &Image, topic: &image::Topic) -> Topic {
@@ -274,6 +281,10 @@ fn shown(parts: &super::Parts, image: &Image, topic: &image::Topic) -> Topic {
             .map(|(key, value)| (key.to_string(), value.to_string()))
             .collect(),
         min_insync_replicas: i32::try_from(min_insync).unwrap_or(i32::MAX),
+        retention_ms: resolved(&parts.config, image, &topic.name, "retention.ms"),
+        mirrored_by: (image.links.mirror(topic.id))
+            .filter(|mirror| !mirror.phase.is_promoted())
+            .map(|mirror| mirror.link.to_string()),
         placement: Some(placement::of(image, topic)),
         tiered_bytes: broker_config::tiering::Rules::of(&parts.config)
             .tiers(image, &topic.name)

@@ -28,10 +28,10 @@ spec:
       jsonPath: .status.replicationFactor
       name: RF
       type: integer
-    - jsonPath: .spec.minInSync
+    - jsonPath: .status.minInSync
       name: MinISR
       type: integer
-    - jsonPath: .spec.retention.time
+    - jsonPath: .status.retention
       name: Retention
       type: string
     - jsonPath: .status.conditions[?(@.type=="Ready")].status
@@ -40,9 +40,16 @@ spec:
     - jsonPath: .status.conditions[?(@.type=="Ready")].reason
       name: Reason
       type: string
+    - jsonPath: .status.conditions[?(@.type=="Available")].status
+      name: Available
+      type: string
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
+    - jsonPath: .status.conditions[?(@.type=="Available")].reason
+      name: Health
+      priority: 1
+      type: string
     - jsonPath: .status.conditions[?(@.type=="Ready")].message
       name: Message
       priority: 1
@@ -500,6 +507,12 @@ spec:
                 items:
                   type: string
                 type: array
+              minInSync:
+                description: >-
+                  The in-sync replicas that a write with acks=all needs, also if the spec leaves
+                  that to the cluster.
+                format: int32
+                type: integer
               name:
                 description: Name in the brokers.
                 type: string
@@ -534,6 +547,9 @@ spec:
               replicationFactor:
                 format: int32
                 type: integer
+              retention:
+                description: The retention time in effect, also if the spec leaves that to the cluster.
+                type: string
               tieredBytes:
                 description: Size of the tiered records in the object store. Present only with spec.tiering.
                 format: int64
@@ -571,10 +587,10 @@ spec:
       jsonPath: .status.replicationFactor
       name: RF
       type: integer
-    - jsonPath: .spec.minInSync
+    - jsonPath: .status.minInSync
       name: MinISR
       type: integer
-    - jsonPath: .spec.retention.time
+    - jsonPath: .status.retention
       name: Retention
       type: string
     - jsonPath: .status.conditions[?(@.type=="Ready")].status
@@ -583,9 +599,16 @@ spec:
     - jsonPath: .status.conditions[?(@.type=="Ready")].reason
       name: Reason
       type: string
+    - jsonPath: .status.conditions[?(@.type=="Available")].status
+      name: Available
+      type: string
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
+    - jsonPath: .status.conditions[?(@.type=="Available")].reason
+      name: Health
+      priority: 1
+      type: string
     - jsonPath: .status.conditions[?(@.type=="Ready")].message
       name: Message
       priority: 1
@@ -1043,6 +1066,12 @@ spec:
                 items:
                   type: string
                 type: array
+              minInSync:
+                description: >-
+                  The in-sync replicas that a write with acks=all needs, also if the spec leaves
+                  that to the cluster.
+                format: int32
+                type: integer
               name:
                 description: Name in the brokers.
                 type: string
@@ -1077,6 +1106,9 @@ spec:
               replicationFactor:
                 format: int32
                 type: integer
+              retention:
+                description: The retention time in effect, also if the spec leaves that to the cluster.
+                type: string
               tieredBytes:
                 description: Size of the tiered records in the object store. Present only with spec.tiering.
                 format: int64

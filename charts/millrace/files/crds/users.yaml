@@ -33,9 +33,16 @@ spec:
     - jsonPath: .status.conditions[?(@.type=="Ready")].reason
       name: Reason
       type: string
+    - jsonPath: .status.conditions[?(@.type=="Available")].status
+      name: Available
+      type: string
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
+    - jsonPath: .status.conditions[?(@.type=="Available")].reason
+      name: Health
+      priority: 1
+      type: string
     - jsonPath: .status.conditions[?(@.type=="Ready")].message
       name: Message
       priority: 1
@@ -56,8 +63,7 @@ spec:
                   description: Allows or denies operations on one resource, or on all resources with a prefix.
                   properties:
                     effect:
-                      default: Allow
-                      description: Deny wins over Allow.
+                      description: "Deny wins over Allow. Absent: Allow."
                       enum:
                       - Allow
                       - Deny
@@ -101,8 +107,7 @@ spec:
                       type: array
                       x-kubernetes-list-type: set
                     pattern:
-                      default: Literal
-                      description: Whether name is the whole name or a prefix.
+                      description: "Whether name is the whole name or a prefix. Absent: Literal."
                       enum:
                       - Literal
                       - Prefix
@@ -125,7 +130,7 @@ spec:
                   - message: an ACL needs a name, except for the resource Cluster, which has none
                     rule: (self.resource == 'Cluster') != has(self.name)
                   - message: "pattern Prefix needs a name without *: for orders.* write orders."
-                    rule: self.pattern == 'Literal' || (has(self.name) && !self.name.endsWith('*'))
+                    rule: "!has(self.pattern) || self.pattern == 'Literal' || (has(self.name) && !self.name.endsWith('*'))"
                   - fieldPath: .operations
                     message: >-
                       the operations on a Topic are All, Read, Write, Create, Delete, Alter,
@@ -601,9 +606,16 @@ spec:
     - jsonPath: .status.conditions[?(@.type=="Ready")].reason
       name: Reason
       type: string
+    - jsonPath: .status.conditions[?(@.type=="Available")].status
+      name: Available
+      type: string
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
+    - jsonPath: .status.conditions[?(@.type=="Available")].reason
+      name: Health
+      priority: 1
+      type: string
     - jsonPath: .status.conditions[?(@.type=="Ready")].message
       name: Message
       priority: 1
@@ -624,8 +636,7 @@ spec:
                   description: Allows or denies operations on one resource, or on all resources with a prefix.
                   properties:
                     effect:
-                      default: Allow
-                      description: Deny wins over Allow.
+                      description: "Deny wins over Allow. Absent: Allow."
                       enum:
                       - Allow
                       - Deny
@@ -669,8 +680,7 @@ spec:
                       type: array
                       x-kubernetes-list-type: set
                     pattern:
-                      default: Literal
-                      description: Whether name is the whole name or a prefix.
+                      description: "Whether name is the whole name or a prefix. Absent: Literal."
                       enum:
                       - Literal
                       - Prefix
@@ -693,7 +703,7 @@ spec:
                   - message: an ACL needs a name, except for the resource Cluster, which has none
                     rule: (self.resource == 'Cluster') != has(self.name)
                   - message: "pattern Prefix needs a name without *: for orders.* write orders."
-                    rule: self.pattern == 'Literal' || (has(self.name) && !self.name.endsWith('*'))
+                    rule: "!has(self.pattern) || self.pattern == 'Literal' || (has(self.name) && !self.name.endsWith('*'))"
                   - fieldPath: .operations
                     message: >-
                       the operations on a Topic are All, Read, Write, Create, Delete, Alter,

@@ -36,3 +36,17 @@ fn the_warning_about_added_partitions_lasts_until_the_next_edit() {
     assert_eq!(at(2), [PARTITIONS_ADDED]);
     assert!(at(3).is_empty());
 }
+
+#[test]
+fn nothing_is_available_without_a_controller_and_a_closer_cause_stays() {
+    let cause = Cause::new("PartitionsOffline", "");
+    for (health, available, reason) in [
+        (Health::sound(""), Some(false), "NoController"),
+        (Health::degraded(cause.clone()), Some(false), "NoController"),
+        (Health::down(cause), Some(false), "PartitionsOffline"),
+        (Health::unknown(), None, "NotObserved"),
+    ] {
+        let health = health.without_controller();
+        assert_eq!((health.available, health.cause.reason), (available, reason));
+    }
+}

@@ -38,6 +38,8 @@ fn topic(partitions: usize, rf: usize, configs: &[(&str, &str)]) -> admin::Topic
             .map(|(k, v)| ((*k).to_owned(), (*v).to_owned()))
             .collect(),
         min_insync_replicas: 1,
+        retention_ms: None,
+        mirrored_by: None,
         tiered_bytes: None,
     }
 }
@@ -248,4 +250,21 @@ fn tiering_changes_with_the_retention_and_is_refused_where_brokers_ignore_it() {
     );
     stored.tiered_bytes = Some(0);
     assert!(altered(&spec, &stored).refusals.is_empty());
+}
+
+#[test]
+fn a_mirror_gets_what_its_link_sets_only_after_the_promotion() {
+    let mut spec = spec(Some(4), None, Some(2));
+    spec.retention = serde_json::from_value(json!({ "time": "1s" })).unwrap();
+    let mut mirror = topic(2, 3, &[("retention.ms", "5")]);
+    mirror.mirrored_by = Some("old".to_owned());
+    let plan = altered(&spec, &mirror);
+    assert_eq!(plan.changes(), ["min.insync.replicas: default -> 2"]);
+    assert_eq!(
+        plan.after_promotion,
+        ["partitions: 2 -> 4", "retention.ms: 5 -> 1000"]
+    );
+    mirror.mirrored_by = None;
+    let plan = altered(&spec, &mirror);
+    assert_eq!((plan.changes().len(), plan.after_promotion.len()), (3, 0));
 }

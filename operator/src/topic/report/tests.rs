@@ -14,7 +14,7 @@ fn reported(
         json!({ "partition": n, "replicas": ids(*replicas), "isr": ids(*isr), "leader": leader, "leader_epoch": 0 })
     });
     let topic = json!({
-        "name": "t", "id": "1", "internal": false, "min_insync_replicas": 2,
+        "name": "t", "id": "1", "internal": false, "min_insync_replicas": 2, "retention_ms": 604_800_000,
         "configs": { "kept": "1", "theirs": "2", "ours": "3" }, "partitions": partitions.collect::<Vec<_>>(),
         "placement": {
             "replication_factor": target, "factor_pending": pending, "moving": pending, "misplaced": 0, "zones": {},
@@ -83,4 +83,15 @@ fn a_config_that_was_refused_is_not_managed_and_one_that_is_not_reset_yet_still_
     let before = json!({ "managedConfigs": ["kept", "reset"] });
     let status = reported(&before, &[(3, 3)], (3, 0)).status;
     assert_eq!(status.managed_configs, ["kept", "ours"]);
+}
+
+#[test]
+fn the_status_has_the_values_in_effect_that_the_spec_lacks() {
+    let status = reported(&json!({}), &[(3, 3)], (3, 0)).status;
+    assert_eq!(
+        (status.min_in_sync, status.retention.as_deref()),
+        (Some(2), Some("168h"))
+    );
+    let single = reported(&json!({}), &[(1, 1)], (1, 0)).status;
+    assert_eq!(single.min_in_sync, Some(1));
 }
