@@ -18,6 +18,7 @@ reports() { # RESOURCE CONDITION REGEX: waits until "STATUS REASON: MESSAGE" of 
 }
 lacks() { await_status "$1" "all(.conditions[]; .type != \"$2\")"; }
 has_event() { k get events --field-selector "involvedObject.name=$1,reason=$2" -o name | grep -q .; }
+column() { k get "$1" | awk -v name="$2" 'NR == 1 { at = index($0, name) } NR == 2 { $0 = substr($0, at); print $1 }'; } # RESOURCE HEADING
 in_brokers() { ask "$1" show "$2" -o json 2>/dev/null | jq -e "${3:-true}" >/dev/null; } # topic|queue|group NAME [FILTER]
 expect() { in_brokers "$@" || fail "the brokers lack $*"; }
 expect_gone() { ! admin "/v1/$1" >/dev/null 2>&1 || fail "the brokers still have $1"; } # PATH below /v1

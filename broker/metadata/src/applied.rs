@@ -29,7 +29,7 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
-use super::lease::LEASE;
+use super::lease::{LEASE, await_log};
 use super::{Handle, Keeper};
 
 /// How long a broker that is not fenced is waited for, with or without a lease.
@@ -42,6 +42,7 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 /// Tells other brokers how far this one has applied the log, and grants leases.
 pub(super) struct Server {
     images: watch::Receiver<Arc<Image>>,
+    has_log: watch::Receiver<bool>,
     /// When each broker last asked for a lease.
     granted: Arc<Mutex<BTreeMap<BrokerId, Instant>>>,
     /// Before a restart this broker may have granted a lease to any broker.
@@ -67,9 +68,10 @@ struct Wait {
 // === impl Server ===
 
 impl Server {
-    pub(super) fn new(images: watch::Receiver<Arc<Image>>) -> Self {
+    pub(super) fn new(images: watch::Receiver<Arc<Image>>, has_log: watch::Receiver<bool>) -> Self {
         Self {
             images,
+            has_log,
             granted: Arc::default(),
             started: Instant::now(),
         }
@@ -100,10 +102,17 @@ impl Server {
 impl Handler for Server {
     fn call(&self, from: BrokerId, mut request: Bytes) -> BoxFuture<'static, Bytes> {
         let index = request.try_get_u64().unwrap_or(0);
-        if request.has_remaining() {
-            self.granted.lock().insert(from, Instant::now());
+        let (granted, has_log) = (self.granted.clone(), self.has_log.clone());
+        let answer = self.answer(index);
+        async move {
+            if request.has_remaining() {
+                // Brokers of earlier releases take every answer for a grant, but stop waiting after `LEASE`.
+                let _late = timeout(LEASE, await_log(has_log)).await;
+                granted.lock().insert(from, Instant::now());
+            }
+            answer.await.encode()
         }
-        self.answer(index).map(|answer| answer.encode()).boxed()
+        .boxed()
     }
 }
 

@@ -6,6 +6,8 @@
 //! has applied it or has no older lease left ([`super::applied`]). So the holder of a lease knows every queue and binding
 //! whose declare has been answered.
 //!
+//! A voter that has lost its log may have applied a declare before the loss. So it answers only when it has its log again.
+//!
 //! A renewal needs no leader and writes nothing, so elections do not interrupt it.
 
 use std::sync::Arc;
@@ -36,11 +38,21 @@ pub enum Freshness {
     CutOff,
 }
 
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Lease {
     /// `None` before the first renewal.
     expiry: Option<Instant>,
     is_cut_off: bool,
+    /// While the broker is cut off, the other voters that did not answer the last renewal. Each is down or lacks its log.
+    pub(super) unanswered: Vec<BrokerId>,
+}
+
+/// The voters of the metadata group, as this broker reaches them.
+pub(super) struct Voters {
+    pub(super) mesh: Mesh,
+    pub(super) ids: watch::Receiver<Vec<BrokerId>>,
+    /// Of this broker.
+    pub(super) has_log: watch::Receiver<bool>,
 }
 
 impl Lease {
@@ -86,8 +98,7 @@ impl Handle {
 
 /// Renews the lease until the metadata handle is dropped.
 pub(super) async fn keep(
-    mesh: Mesh,
-    voters: watch::Receiver<Vec<BrokerId>>,
+    voters: Voters,
     mut images: watch::Receiver<Arc<Image>>,
     lease: watch::Sender<Lease>,
 ) {
@@ -95,12 +106,13 @@ pub(super) async fn keep(
     // When the voters were asked, and the index to apply.
     let mut answered = None;
     while !lease.is_closed() {
+        let mut unanswered = Vec::new();
         let renewal = async {
             let (asked_at, index) = match answered {
                 Some(answered) => answered,
                 None => {
-                    let (asked_at, voters) = (Instant::now(), voters.borrow().clone());
-                    *answered.insert((asked_at, highest_index(&mesh, voters).await))
+                    let asked_at = Instant::now();
+                    *answered.insert((asked_at, voters.highest_index(&mut unanswered).await))
                 }
             };
             let applied = images.wait_for(|image| image.index >= index).await;
@@ -113,7 +125,7 @@ pub(super) async fn keep(
                 (failed, answered) = (0, None);
                 let before = lease.send_replace(Lease {
                     expiry: Some(asked_at + LEASE),
-                    is_cut_off: false,
+                    ..Lease::default()
                 });
                 if before.is_cut_off {
                     tracing::info!("this broker has caught up with the metadata");
@@ -128,23 +140,45 @@ pub(super) async fn keep(
                     tracing::warn!(
                         "this broker cannot catch up with the metadata quorum; it refuses to confirm messages that depend on bindings"
                     );
-                    lease.send_modify(|lease| lease.is_cut_off = true);
+                }
+                if failed >= CUT_OFF_AFTER {
+                    lease.send_modify(|lease| {
+                        (lease.is_cut_off, lease.unanswered) = (true, unanswered);
+                    });
                 }
             }
         }
     }
 }
 
-/// The highest index that half of the voters report, rounded up. If this broker is a voter, it is one of them.
-async fn highest_index(mesh: &Mesh, mut voters: Vec<BrokerId>) -> u64 {
-    let (count, this) = (voters.len(), mesh.this_broker());
-    voters.retain(|id| *id != this);
-    let needed = count.div_ceil(2) - (count - voters.len());
-    let asked = voters.into_iter().map(|id| applied::ask(mesh, id, 0, true));
-    let mut asked: FuturesUnordered<_> = asked.collect();
-    let mut highest = 0;
-    for _ in 0..needed {
-        highest = highest.max(asked.next().await.map_or(0, |answer| answer.index));
+impl Voters {
+    /// The highest index that half of the voters report, rounded up. If this broker is a voter, it may be one of them.
+    ///
+    /// `unanswered` has the other voters that are still awaited, for a caller that gives up.
+    async fn highest_index(&self, unanswered: &mut Vec<BrokerId>) -> u64 {
+        let (voters, this) = (self.ids.borrow().clone(), self.mesh.this_broker());
+        unanswered.extend(voters.iter().filter(|id| **id != this));
+        let ask = async |id: BrokerId| {
+            if id == this {
+                await_log(self.has_log.clone()).await;
+                return (id, 0);
+            }
+            (id, applied::ask(&self.mesh, id, 0, true).await.index)
+        };
+        let asked: FuturesUnordered<_> = voters.iter().copied().map(ask).collect();
+        let mut answers = asked.take(voters.len().div_ceil(2));
+        let mut highest = 0;
+        while let Some((id, index)) = answers.next().await {
+            unanswered.retain(|other| *other != id);
+            highest = highest.max(index);
+        }
+        unanswered.clear();
+        highest
     }
-    highest
+}
+
+pub(super) async fn await_log(mut has_log: watch::Receiver<bool>) {
+    if has_log.wait_for(|has_log| *has_log).await.is_err() {
+        std::future::pending().await
+    }
 }

@@ -217,10 +217,15 @@ impl Handle {
             mesh.alive(),
             drifting,
         ));
-        let applied = Arc::new(applied::Server::new(image.subscribe()));
+        let applied = Arc::new(applied::Server::new(image.subscribe(), group.has_log()));
         let (renewed, lease) = watch::channel(lease::Lease::default());
         let images = image.subscribe();
-        tokio::spawn(lease::keep(mesh.clone(), group.voters(), images, renewed));
+        let voters_seen = lease::Voters {
+            mesh: mesh.clone(),
+            ids: group.voters(),
+            has_log: group.has_log(),
+        };
+        tokio::spawn(lease::keep(voters_seen, images, renewed));
         let handle = Self(Arc::new(Inner {
             validator: std::sync::OnceLock::new(),
             barrier: groups.barrier().clone(),

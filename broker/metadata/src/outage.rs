@@ -13,7 +13,7 @@ use super::{Handle, Keeper};
 /// This broker has not reached a majority of the voters for several seconds.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Outage {
-    /// The registered brokers that it does not hear.
+    /// The registered brokers that it does not hear, and the voters that lack their logs.
     pub silent: Vec<BrokerId>,
 }
 
@@ -22,7 +22,7 @@ impl Handle {
         let Keeper::Group { lease, mesh, .. } = &self.0.keeper else {
             return None;
         };
-        let lease = *lease.borrow();
+        let lease = lease.borrow().clone();
         // The lease of a broker that has started alone never runs out.
         if !lease.is_cut_off() && (lease.was_ever_held() || self.contact().has_majority()) {
             return None;
@@ -33,7 +33,8 @@ impl Handle {
             .keys()
             .copied()
             .filter(|id| *id != self.0.this);
-        let silent = others.filter(|id| !alive.is_alive(*id)).collect();
+        let is_silent = |id: &BrokerId| !alive.is_alive(*id) || lease.unanswered.contains(id);
+        let silent = others.filter(is_silent).collect();
         Some(Outage { silent })
     }
 

@@ -109,6 +109,8 @@ pub(super) struct Formation {
     pub(super) store: Store,
     pub(super) goals: Goals,
     pub(super) part: watch::Sender<Part>,
+    /// See [`super::Group::has_log`].
+    pub(super) has_log: watch::Sender<bool>,
     pub(super) halt: Halt,
     pub(super) orders: Orders,
     /// The log is no evidence that the group is new, even if it is empty.
@@ -176,7 +178,7 @@ impl Formation {
                     if self.is_distrusted && part == Part::Unknown {
                         self.forget_goal().await?;
                     }
-                    self.part.send_replace(Part::Voter);
+                    self.become_voter();
                     if form {
                         self.form().await;
                     }
@@ -203,6 +205,11 @@ impl Formation {
             }
             sleep(AGAIN).await;
         }
+    }
+
+    fn become_voter(&self) {
+        self.part.send_replace(Part::Voter);
+        self.has_log.send_replace(true);
     }
 
     fn begins_anew(&self) -> bool {
@@ -337,7 +344,7 @@ impl Formation {
         }
         self.store.sync().await?;
         self.forget_goal().await?;
-        self.part.send_replace(Part::Voter);
+        self.become_voter();
         tracing::info!(group = self.group.0, "caught up: this broker votes again");
         Ok(true)
     }

@@ -70,6 +70,7 @@ pub(super) struct Replicated {
     /// Held while the voters are changed.
     pub(super) changing: Arc<tokio::sync::Mutex<()>>,
     pub(super) members: watch::Sender<Members>,
+    pub(super) has_log: watch::Receiver<bool>,
 }
 
 /// State of one group as this broker sees it.
@@ -172,6 +173,14 @@ impl Group {
     /// before and those after.
     pub fn voters(&self) -> watch::Receiver<Vec<BrokerId>> {
         self.voters.clone()
+    }
+
+    /// False while this broker may lack entries that it has acknowledged, as after the loss of its disk. It has no vote then.
+    pub fn has_log(&self) -> watch::Receiver<bool> {
+        match &self.replicated {
+            Some(replicated) => replicated.has_log.clone(),
+            None => watch::channel(true).1,
+        }
     }
 
     /// Has a snapshot taken here, unless one is being taken; does not wait for it. Nothing for a group in memory.

@@ -309,6 +309,7 @@ impl Groups {
         )
         .await
         .map_err(io::Error::other)?;
+        let (completed, has_log) = watch::channel(part == Part::Voter);
         let (part, part_seen) = watch::channel(part);
         let incoming = Incoming::new(id, Arc::clone(&durable.shelf));
         let campaign = store.campaign().clone();
@@ -349,6 +350,7 @@ impl Groups {
             store,
             goals: durable.goals.clone(),
             part,
+            has_log: completed,
             halt: self.0.halt.clone(),
             orders: durable.orders.clone(),
             is_distrusted,
@@ -402,6 +404,7 @@ impl Groups {
                 leaving: Arc::new(leaving),
                 changing: Arc::default(),
                 members: configured,
+                has_log,
             }),
         })
     }

@@ -91,6 +91,48 @@ async fn the_survivor_reports_the_outage(survivor: usize, others: [usize; 2]) {
     timeout(LONG, recovered).await.unwrap();
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn voters_that_return_with_empty_disks_do_not_end_the_outage() {
+    let mut cluster = Cluster::start_with(3, &[1, 2], &[]).await;
+    cluster.controller_is(0).await;
+    let metadata = cluster.metadata(0).clone();
+    let create = Command::CreateTopic {
+        name: "t".to_owned(),
+        id: TopicId(uuid::Uuid::new_v4()),
+        assignment: Assignment::Manual(vec![[0, 1, 2].map(BrokerId).to_vec()]),
+        configs: Vec::new(),
+    };
+    metadata.submit(create).await.unwrap();
+    assert!(metadata.await_freshness(Instant::now()).await);
+
+    signal(&cluster, &[1, 2], Signal::STOP);
+    for id in [1, 2] {
+        cluster.kill_broker(id);
+        std::fs::remove_dir_all(cluster.data_dir(id)).unwrap();
+    }
+    let hears_majority = async |expected: bool| {
+        while metadata.contact().has_majority() != expected {
+            sleep(Duration::from_millis(20)).await;
+        }
+    };
+    timeout(LONG, hears_majority(false)).await.unwrap();
+    cluster.start_process(1);
+    cluster.start_process(2);
+    timeout(LONG, hears_majority(true)).await.unwrap();
+
+    // A renewal would reach beyond this moment within two seconds.
+    let beyond_the_lease = Instant::now() + Duration::from_secs(2);
+    let is_current = timeout(LONG, metadata.await_freshness(beyond_the_lease));
+    assert!(!is_current.await.unwrap());
+    let admin = Admin::new([cluster.address(0, Listener::Admin)]).unwrap();
+    let seen = admin.cluster().await.unwrap();
+    assert_eq!(seen.controller, None);
+    assert_eq!(seen.cut_off.unwrap().silent, [1, 2]);
+    assert_eq!(admin.topic("t").await.unwrap().partitions[0].leader, None);
+    let metrics = cluster.node(0).telemetry().encode();
+    assert!(metrics.contains("\nmillrace_controller_active 0\n"));
+}
+
 /// Whether a segment below that path holds these bytes.
 fn has_text(path: &std::path::Path, text: &[u8]) -> bool {
     if path.extension().is_some_and(|extension| extension == "log") {

@@ -26,6 +26,9 @@ pub struct Health {
     /// Brokers below their free-space reserve. Each refuses producers, and blocks the publishers of the whole cluster.
     #[serde(default)]
     pub disks_full: Named<i32>,
+    /// Brokers that count as serving and did not answer in time. A partition that one of them leads may be offline too.
+    #[serde(default)]
+    pub brokers_unanswered: Named<i32>,
     /// The cluster was restored, and nothing expires until `millrace restore finish`. This is no fault.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub restore_held: bool,

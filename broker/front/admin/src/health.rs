@@ -23,8 +23,11 @@ use super::{Api, Parts};
 
 pub(super) async fn show(State(api): State<Api>) -> Json<Health> {
     let parts = &api.parts;
-    let image = failed_leader::observed(&api).await;
+    let (image, unanswered) = failed_leader::survey(&api).await;
     let mut health = health(&parts.config, &image);
+    for broker in unanswered {
+        health.brokers_unanswered.add(|| broker.0);
+    }
     for vhost in image.vhosts.values() {
         if vhost.mandates.is_empty() {
             continue;

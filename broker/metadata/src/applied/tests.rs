@@ -48,7 +48,7 @@ fn a_fenced_broker_is_waited_for_only_while_it_holds_a_lease() {
 #[tokio::test(start_paused = true)]
 async fn a_voter_reports_the_leases_that_it_may_have_granted() {
     let (_images, images) = watch::channel(Arc::new(image()));
-    let server = Server::new(images);
+    let server = Server::new(images, watch::channel(true).1);
     let leases = async || {
         let answer = server.call(A, Bytes::from_static(&[0; 8])).await;
         Answer::decode(answer).unwrap().leases
@@ -59,4 +59,19 @@ async fn a_voter_reports_the_leases_that_it_may_have_granted() {
     server.call(FENCED, Bytes::from_static(&[0; 9])).await;
     tokio::time::advance(LEASE / 4).await;
     assert_eq!(leases().await, [(FENCED, LEASE / 4 * 3)]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_voter_without_its_log_grants_no_lease_in_time() {
+    let (_images, images) = watch::channel(Arc::new(image()));
+    let (completed, has_log) = watch::channel(false);
+    let server = Server::new(images, has_log);
+    let ask = || server.call(A, Bytes::from_static(&[0; 9]));
+    let asked_at = Instant::now();
+    ask().await;
+    assert!(asked_at.elapsed() >= LEASE);
+    let mut waiting = ask();
+    assert!(futures::poll!(&mut waiting).is_pending());
+    completed.send_replace(true);
+    assert!(futures::poll!(&mut waiting).is_ready());
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use api::admin::ErrorBody;
 use machine::metadata::image::Image;
 use machine::metadata::recovery::LEVEL;
-use model::TopicPartition;
+use model::{BrokerId, TopicPartition};
 
 use super::remote::Question;
 use crate::Api;
@@ -16,7 +16,12 @@ const ANSWER_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The image as clients experience it. In it, a partition with a failed leader has none.
 pub(crate) async fn observed(api: &Api) -> Arc<Image> {
-    let mut failed = Vec::new();
+    survey(api).await.0
+}
+
+/// As [`observed`], and the unfenced brokers that did not say which of their leaders have failed.
+pub(crate) async fn survey(api: &Api) -> (Arc<Image>, Vec<BrokerId>) {
+    let (mut failed, mut unanswered) = (Vec::new(), Vec::new());
     if api.image().level < LEVEL {
         // An older broker logs a warning for each question that it does not know.
         failed = here(api);
@@ -26,15 +31,20 @@ pub(crate) async fn observed(api: &Api) -> Arc<Image> {
             &Question::FailedLeaders,
             ANSWER_TIMEOUT,
         );
-        for (_, answer) in answers.await {
-            failed.extend(answer.unwrap_or_default());
+        unanswered.extend(api.image().brokers.keys());
+        for (broker, answer) in answers.await {
+            if let Ok(partitions) = answer {
+                failed.extend(partitions);
+                unanswered.retain(|other| *other != broker);
+            }
         }
     }
     let mut image = api.parts.metadata.observed();
     for partition in failed {
         remove_leader(Arc::make_mut(&mut image), partition);
     }
-    image
+    unanswered.retain(|id| image.brokers.get(id).is_some_and(|broker| !broker.fenced));
+    (image, unanswered)
 }
 
 pub(super) fn here(api: &Api) -> Vec<TopicPartition> {

@@ -98,6 +98,24 @@ async fn health_names_what_the_lost_brokers_take_away() {
 }
 
 #[tokio::test]
+async fn health_names_the_serving_brokers_that_do_not_answer() {
+    let Served {
+        admin, metadata, ..
+    } = &serve_it().await;
+    admin.raise_level(10).await.unwrap();
+    // Only broker 0 runs.
+    let unanswered = async || admin.health().await.unwrap().brokers_unanswered.first;
+    assert_eq!(unanswered().await, [1, 2]);
+    let id = BrokerId(2);
+    let epoch = metadata.image().brokers[&id].epoch;
+    metadata
+        .submit(Command::FenceBroker { id, epoch })
+        .await
+        .unwrap();
+    assert_eq!(unanswered().await, [1]);
+}
+
+#[tokio::test]
 async fn health_names_a_fed_queue_from_below_level_11_until_it_is_declared_again() {
     let Served { admin, .. } = &serve_it().await;
     let mut fed = queue_spec(QueueKind::Quorum);

@@ -38,6 +38,12 @@ pub(super) async fn run(admin: &Admin, format: Format, exit_zero: bool) -> Resul
     {
         brokers_down.add(|| broker.id);
     }
+    let slow = &health.brokers_unanswered;
+    if slow.first.iter().any(|id| !brokers_down.first.contains(id)) {
+        note(&format!(
+            "these brokers did not answer in time, so partitions that they lead may be offline too: {slow}"
+        ));
+    }
     if health.restore_held {
         note(
             "the cluster was restored and is held: nothing expires until `millrace restore finish`",
