@@ -26,6 +26,7 @@ mod promotion;
 mod protocol;
 mod readiness;
 mod reconcile;
+mod recovery;
 mod registry;
 mod resync;
 mod schemas;

@@ -49,9 +49,11 @@ use crate::sources::Sources;
 use assignment::Assignment;
 
 pub use progress::{PartitionProgress, Transaction, Verified};
+pub use verify::Extent;
 
 pub struct Parts {
     pub this: BrokerId,
+    pub config: Arc<broker_config::Config>,
     pub metadata: broker_metadata::Handle,
     pub roster: Roster,
     pub sources: Sources,
@@ -98,9 +100,9 @@ impl Copier {
         self.describe(&image, topics, true).await
     }
 
-    /// Compares a partition that this broker leads with the source. It reads both logs whole, so it can take long.
-    pub fn verify(&self, partition: TopicPartition) -> BoxFuture<'_, Verified> {
-        Box::pin(verify::verify(&self.0.parts, partition))
+    /// Compares a partition that this broker leads with the source. Reading both logs whole can take long.
+    pub fn verify(&self, partition: TopicPartition, extent: Extent) -> BoxFuture<'_, Verified> {
+        Box::pin(verify::verify(&self.0.parts, partition, extent))
     }
 
     async fn describe(

@@ -57,6 +57,7 @@ impl Mirrors {
         let forwarder = forward::Forwarder::new(parts.metadata.clone(), sources.clone());
         let copy = copy::Parts {
             this: parts.metadata.this_broker(),
+            config: parts.config.clone(),
             metadata: parts.metadata.clone(),
             roster: parts.roster.clone(),
             sources: sources.clone(),

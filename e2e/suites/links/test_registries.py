@@ -9,7 +9,7 @@ from unittest import mock
 from lib.links import Link, kafka_spec
 from lib.wait import IS_SLOW, until
 from link_case import LinkCase, certificate
-from moving import await_finding, reasons
+from moving import await_finding
 from stand_in_registry import Registry
 
 
@@ -62,7 +62,8 @@ class Registries(LinkCase):
         registry.has_pages = True
         self.assertTrue(finding["is_blocking"])
         self.assertIn("apicurio.ccompat.max-subjects", finding["message"])
-        link.await_status("a complete copy", lambda status: not reasons(status, True))
+        report = link.act("promote")
+        self.assertTrue(report["is_ok"], report)
         self.assertEqual(copied(link.cluster), wanted)
 
     def test_a_long_list_of_versions_is_read_in_pages(self) -> None:

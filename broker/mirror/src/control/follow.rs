@@ -13,7 +13,7 @@ use super::observed::Part;
 use super::offsets::Pass;
 use super::reconcile::Reconciler;
 use super::topics::Catalog;
-use super::{Control, Session, Watch, link_command, survey};
+use super::{Control, Session, Watch, link_command, recovery, survey};
 use crate::client::{Error, Source};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
@@ -22,6 +22,7 @@ const LARGE_PARTITIONS: usize = 1_000;
 const OFFSETS_INTERVAL: Duration = Duration::from_secs(1);
 /// The interval for configs, ACLs and schemas.
 const DEFINITIONS_INTERVAL: Duration = Duration::from_secs(2);
+const RECOVERED_INTERVAL: Duration = Duration::from_secs(5);
 /// Every offset is sent again after this many passes. One may have expired or been deleted here.
 const PASSES_PER_RESEND: u32 = 30;
 /// A new controller overstates the lag by this much at most.
@@ -55,6 +56,7 @@ impl Control {
                 loops.push(Box::pin(self.poll_offsets(session, &watch)));
                 loops.push(Box::pin(self.poll_configs_and_acls(session, &watch)));
                 loops.push(Box::pin(self.poll_schemas(session, &watch)));
+                loops.push(Box::pin(self.poll_recovered(session, &watch)));
             }
             futures::future::join_all(loops).await;
         })
@@ -252,6 +254,23 @@ impl Control {
                 watch.observed.lock().report(Part::Acls, findings);
             }
             rest(began, DEFINITIONS_INTERVAL, 5).await;
+        }
+    }
+
+    async fn poll_recovered(&self, session: &Session, watch: &Watch) {
+        loop {
+            let (began, image) = (Instant::now(), self.metadata.image());
+            let mut stopped = members(&image, &session.name);
+            stopped.retain(|member| recovery::may_resume(&image, member));
+            drop(image);
+            if stopped.is_empty() || self.contact(session, watch).await.is_none() {
+                watch.observed.lock().report(Part::Recovery, Vec::new());
+                sleep(DEFINITIONS_INTERVAL).await;
+                continue;
+            }
+            let findings = self.resume_recovered(watch, &stopped).await;
+            watch.observed.lock().report(Part::Recovery, findings);
+            rest(began, RECOVERED_INTERVAL, 5).await;
         }
     }
 

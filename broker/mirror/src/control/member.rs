@@ -9,6 +9,8 @@ use machine::metadata::image::Image;
 use machine::metadata::link::{Mirror, Move, Phase};
 use model::{TopicId, TopicPartition};
 
+const STOPPED_BY_RECOVERY: &str = "A forced recovery has stopped the mirror, because the recovery may have lost its promotion. From feature level 11 on, the mirror follows again once the link has found its last records at the source. Otherwise run `millrace link fail-over` to keep its records, or `resync` to discard them.";
+
 #[derive(Clone, Debug)]
 pub(super) struct Member {
     pub(super) id: TopicId,
@@ -117,7 +119,11 @@ impl Member {
         let Phase::Stopped(stop) = &self.mirror.phase else {
             return None;
         };
-        Some(blocker(stop.cause.into(), &self.name, &stop.message))
+        let message = match stop.is_after_cut() {
+            true => STOPPED_BY_RECOVERY,
+            false => &*stop.message,
+        };
+        Some(blocker(stop.cause.into(), &self.name, message))
     }
 }
 

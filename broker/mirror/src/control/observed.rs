@@ -30,6 +30,7 @@ pub(super) enum Part {
     Arrivals,
     Acls,
     Schemas,
+    Recovery,
 }
 
 #[derive(Default)]

@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use super::Control;
 use super::member::Member;
 use super::offsets::GroupCopy;
-use crate::copy::PartitionProgress;
+use crate::copy::{Extent, PartitionProgress};
 
 const PROGRESS_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -27,6 +27,11 @@ pub(super) enum Question {
     Seal { topics: Vec<TopicId> },
     /// Starts a comparison, or waits for the one with this id. The answer is an `Option<Verified>`.
     Verify {
+        id: uuid::Uuid,
+        partition: TopicPartition,
+    },
+    /// As `Verify`, for the mirror's last batch. It needs [`super::recovery::LEVEL`].
+    VerifyEnd {
         id: uuid::Uuid,
         partition: TopicPartition,
     },
@@ -53,7 +58,12 @@ impl Control {
         match question {
             Question::Progress { link } => json(&self.copier.progress(&link).await),
             Question::Seal { topics } => json(&self.copier.seal(&topics).await),
-            Question::Verify { id, partition } => json(&self.verify_here(id, partition).await),
+            Question::Verify { id, partition } => {
+                json(&self.verify_here(id, partition, Extent::Whole).await)
+            }
+            Question::VerifyEnd { id, partition } => {
+                json(&self.verify_here(id, partition, Extent::End).await)
+            }
             Question::CopyOffsets(groups) => json(&self.store_offsets_here(groups).await),
             Question::Arrivals { link } => json(&self.arrivals.findings(link)),
         }

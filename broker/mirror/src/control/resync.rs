@@ -186,7 +186,7 @@ impl Control {
         Some(blocker(Reason::HasStreams, &member.name, message))
     }
 
-    async fn continue_copy(&self, member: &Member) -> Result<(), String> {
+    pub(super) async fn continue_copy(&self, member: &Member) -> Result<(), String> {
         let from = Default::default();
         self.move_mirrors(vec![member.moved(Phase::Resyncing { from })])
             .await?;

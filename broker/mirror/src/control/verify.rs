@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use api::admin::{LinkReport, LinkSelection};
+use api::admin::{LinkFinding, LinkReport, LinkSelection};
 use broker_link::Reason;
-use broker_link::finding::{blocker, counted, report, warning};
+use broker_link::finding::{blocker, blocks, counted, listed, report, warning};
 use futures::future::{BoxFuture, FutureExt as _, Shared};
 use futures::stream::{self, StreamExt as _};
 use model::TopicPartition;
@@ -15,12 +15,12 @@ use parking_lot::Mutex;
 use tokio::time::{Instant, sleep, timeout};
 use uuid::Uuid;
 
-use super::Control;
 use super::member::{self, Member, names};
 use super::protocol::Question;
-use crate::copy::Verified;
+use super::{Control, recovery};
+use crate::copy::{Extent, Verified};
 
-const COMPARED_AT_ONCE: usize = 4;
+pub(super) const COMPARED_AT_ONCE: usize = 4;
 /// Comparisons that one leader runs for all callers.
 const RUNNING_MAX: usize = 16;
 /// A leader answers after this time at the latest. It drops a comparison that nobody has asked for since.
@@ -31,6 +31,24 @@ type Comparison = Shared<BoxFuture<'static, Verified>>;
 /// The comparisons on this broker, each with the time at which it is dropped.
 #[derive(Default)]
 pub(super) struct Verifications(Mutex<BTreeMap<Uuid, (Instant, Comparison)>>);
+
+/// The report's message if it has a blocking finding. `findings` lack the stops of the mirrors in `stopped`.
+fn failure_summary(findings: &[LinkFinding], stopped: &[&str]) -> String {
+    let differences = [Reason::Missing, Reason::Extra, Reason::Changed].map(Reason::name);
+    if findings
+        .iter()
+        .any(|finding| differences.contains(&finding.reason.as_str()))
+    {
+        "The sides differ.".to_owned()
+    } else if blocks(findings) {
+        "Not everything could be compared. No compared record differs.".to_owned()
+    } else {
+        format!(
+            "No compared record differs, but copying has stopped for {}.",
+            listed(stopped)
+        )
+    }
+}
 
 impl Control {
     pub(crate) async fn verify(&self, link: &str, selection: &LinkSelection) -> LinkReport {
@@ -45,14 +63,30 @@ impl Control {
             )
         };
         findings.extend(promoted.iter().map(skipped));
-        findings.extend(mirrors.iter().filter_map(Member::problem));
         let mut asked: Vec<BoxFuture<'_, Verified>> = Vec::new();
+        let mut stops = Vec::new();
         for member in &mirrors {
-            for partition in member.partitions() {
-                asked.push(Box::pin(self.compare(partition, member.label(partition))));
+            let may_resume = recovery::may_resume(&self.metadata.image(), member);
+            // The comparison of the end tells whether such a stop lasts.
+            stops.extend(member.problem().map(|stop| LinkFinding {
+                is_blocking: !may_resume,
+                ..stop
+            }));
+            let extents = [Extent::Whole]
+                .into_iter()
+                .chain(may_resume.then_some(Extent::End));
+            for extent in extents {
+                for partition in member.partitions() {
+                    asked.push(Box::pin(self.compare(
+                        partition,
+                        member.label(partition),
+                        extent,
+                    )));
+                }
             }
         }
-        let (partitions, mut batches) = (counted(asked.len(), "partition"), 0);
+        let count: usize = mirrors.iter().map(|member| member.partition_count).sum();
+        let (partitions, mut batches) = (counted(count, "partition"), 0);
         let mut answers = stream::iter(asked).buffer_unordered(COMPARED_AT_ONCE);
         while let Some(verified) = answers.next().await {
             batches += verified.batches;
@@ -63,18 +97,22 @@ impl Control {
         } else {
             format!("Both sides are equal in {partitions}. Batches compared: {batches}.")
         };
-        report(
-            names(&mirrors),
-            findings,
-            &done,
-            "The sides differ, or could not be compared.",
-        )
+        let stopped: Vec<&str> = stops.iter().map(|stop| stop.subject.as_str()).collect();
+        let failure = failure_summary(&findings, &stopped);
+        findings.extend(stops);
+        report(names(&mirrors), findings, &done, &failure)
     }
 
-    async fn compare(&self, partition: TopicPartition, label: String) -> Verified {
-        let question = Question::Verify {
-            id: Uuid::new_v4(),
-            partition,
+    pub(super) async fn compare(
+        &self,
+        partition: TopicPartition,
+        label: String,
+        extent: Extent,
+    ) -> Verified {
+        let id = Uuid::new_v4();
+        let question = match extent {
+            Extent::Whole => Question::Verify { id, partition },
+            Extent::End => Question::VerifyEnd { id, partition },
         };
         let leader = || {
             let image = self.metadata.image();
@@ -106,8 +144,9 @@ impl Control {
         self: Arc<Self>,
         id: Uuid,
         partition: TopicPartition,
+        extent: Extent,
     ) -> Option<Verified> {
-        let Some(comparison) = self.comparison(id, partition) else {
+        let Some(comparison) = self.comparison(id, partition, extent) else {
             sleep(ANSWER_INTERVAL).await;
             return None;
         };
@@ -128,14 +167,19 @@ impl Control {
     }
 
     /// `None` while too many others run.
-    fn comparison(&self, id: Uuid, partition: TopicPartition) -> Option<Comparison> {
+    fn comparison(
+        &self,
+        id: Uuid,
+        partition: TopicPartition,
+        extent: Extent,
+    ) -> Option<Comparison> {
         let mut running = self.verifications.0.lock();
         let comparison = match running.remove(&id) {
             Some((_, comparison)) => comparison,
             None if running.len() >= RUNNING_MAX => return None,
             None => {
                 let copier = self.copier.clone();
-                async move { copier.verify(partition).await }
+                async move { copier.verify(partition, extent).await }
                     .boxed()
                     .shared()
             }
@@ -145,5 +189,28 @@ impl Control {
             (Instant::now() + ANSWER_INTERVAL * 2, comparison.clone()),
         );
         Some(comparison)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_summary_tells_a_difference_from_a_failure_and_from_a_stop() {
+        for (finding, expected) in [
+            (blocker(Reason::Extra, "", ""), "The sides differ."),
+            (
+                blocker(Reason::NoLeader, "", ""),
+                "Not everything could be compared.",
+            ),
+            (
+                warning(Reason::LaterStart, "", ""),
+                "No compared record differs, but copying has stopped for a.",
+            ),
+        ] {
+            let summary = failure_summary(&[finding], &["a"]);
+            assert!(summary.starts_with(expected), "{summary}");
+        }
     }
 }

@@ -1,7 +1,7 @@
 //! Compares the batches of a mirror with those of its source.
 //!
 //! Only the leader epoch may differ. In a compacted topic each side also compacts at its own time. A record that one side lacks
-//! is then explained if it is a tombstone, is aborted, has no key, or has a later committed record of its key on either side.
+//! is then explained if it is an old tombstone, is aborted, has no key, or has a later committed record of its key on either side.
 
 #[cfg(test)]
 mod tests;
@@ -17,6 +17,8 @@ use super::cursor::is_placeholder;
 
 /// Records that may wait for their explanation at a time. Each takes about 50 bytes.
 const UNEXPLAINED_MAX: usize = 1 << 20;
+/// The clocks of the producer, the source and this broker may differ by this much.
+const CLOCK_SKEW_MS: i64 = 60_000;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Difference {
@@ -32,12 +34,34 @@ pub(super) enum Difference {
 /// The count of one kind of difference, and the first offset that has it.
 pub(super) type Differences = BTreeMap<Difference, (u64, Offset)>;
 
+/// Tells the tombstones that compaction cannot have removed yet. The default knows of none.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct TombstoneAge {
+    /// A time after the batches were read.
+    pub(super) now_ms: i64,
+    /// The topic's `delete.retention.ms`.
+    pub(super) retention_ms: i64,
+}
+
+impl TombstoneAge {
+    /// A producer chooses the timestamp. So one in the future says nothing, and a delete horizon that has passed overrules it.
+    fn is_young(self, header: &Header, tombstone: &Record) -> bool {
+        let latest_ms = self.now_ms.saturating_add(CLOCK_SKEW_MS);
+        (0..=latest_ms).contains(&tombstone.timestamp)
+            && tombstone.timestamp.saturating_add(self.retention_ms) > latest_ms
+            && header
+                .delete_horizon_ms()
+                .is_none_or(|at_ms| at_ms > latest_ms)
+    }
+}
+
 #[derive(Debug, Default)]
 pub(super) struct Comparison {
     pub(super) ours: VecDeque<Batch>,
     pub(super) theirs: VecDeque<Batch>,
     /// The batches that both sides have.
     pub(super) shared: u64,
+    pub(super) tombstone_age: TombstoneAge,
     is_compacted: bool,
     /// The records below this offset are compared or left out.
     done: Offset,
@@ -58,6 +82,15 @@ pub(super) fn agree(ours: &Batch, theirs: &Batch) -> bool {
     ours.header.last_offset() == theirs.header.last_offset()
         && origin(&ours.header) == origin(&theirs.header)
         && pairs(ours_read, theirs_read).all(|pair| !matches!(pair, (Some(a), Some(b)) if a != b))
+}
+
+/// As [`agree`], but a record that both have must prove it.
+pub(super) fn is_copy(ours: &Batch, theirs: &Batch) -> bool {
+    let share_a_record = || {
+        let both = records(ours).zip(records(theirs));
+        both.is_some_and(|(a, b)| pairs(a, b).any(|pair| matches!(pair, (Some(_), Some(_)))))
+    };
+    is_same(ours, theirs) || (agree(ours, theirs) && share_a_record())
 }
 
 fn origin(header: &Header) -> (i64, i16, i32, [bool; 3]) {
@@ -225,7 +258,8 @@ impl Comparison {
 
     /// Only one side has this record.
     fn suspect(&mut self, header: &Header, record: &Record, kind: Difference) {
-        if let Some(key) = record.key.as_ref().filter(|_| record.value.is_some()) {
+        let must_stay = record.value.is_some() || self.tombstone_age.is_young(header, record);
+        if let Some(key) = record.key.as_ref().filter(|_| must_stay) {
             if self.unexplained.len().max(self.undecided_count) >= UNEXPLAINED_MAX {
                 self.count(Difference::Unjudged, record.offset, 1);
             } else {

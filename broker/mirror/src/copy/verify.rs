@@ -6,6 +6,7 @@ use api::admin::LinkFinding;
 use broker_link::Reason;
 use broker_link::finding::{blocker, warning};
 use broker_partition::{Handle, Limit, Read, ReadError, Role};
+use broker_runtime::clock::wall_ms;
 use kafka_wire::messages::fetch;
 use kafka_wire::{ApiKey, Records};
 use machine::metadata::link::Phase;
@@ -13,9 +14,10 @@ use model::batch::{self, Batch};
 use model::{Offset, TopicPartition};
 use tokio::time::{Instant, sleep, timeout};
 
-use super::comparison::{Comparison, Difference};
+use super::comparison::{Comparison, Difference, TombstoneAge, is_copy};
+use super::cursor::is_placeholder;
 use super::entries::Entries;
-use super::halt::Trouble;
+use super::halt::{Trouble, offsets};
 use super::peer::{EARLIEST, LATEST, Peer, Place};
 use super::session::PARTITION_BYTES;
 use super::{Parts, Verified};
@@ -23,6 +25,13 @@ use super::{Parts, Verified};
 /// The longest wait for one read, of the object store or of a source that answers with nothing.
 const READ_TIMEOUT: Duration = Duration::from_secs(60);
 const RETRY_INTERVAL: Duration = Duration::from_millis(200);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Extent {
+    Whole,
+    /// Only the mirror's last batch. Records that were written here would lie behind all copied ones.
+    End,
+}
 
 struct Sides<'a> {
     parts: &'a Parts,
@@ -43,7 +52,7 @@ enum Chunk {
     StartsAt(Offset),
 }
 
-pub(super) async fn verify(parts: &Parts, partition: TopicPartition) -> Verified {
+pub(super) async fn verify(parts: &Parts, partition: TopicPartition, extent: Extent) -> Verified {
     let name = parts
         .metadata
         .image()
@@ -54,7 +63,13 @@ pub(super) async fn verify(parts: &Parts, partition: TopicPartition) -> Verified
     let subject = format!("{name}-{}", partition.partition);
     let compared = async {
         let mut sides = Sides::open(parts, partition, &name).await?;
-        sides.compare(&subject).await
+        match extent {
+            Extent::Whole => sides.compare(&name, &subject).await,
+            Extent::End => Ok(Verified {
+                batches: 0,
+                findings: sides.compare_end(&subject).await?.into_iter().collect(),
+            }),
+        }
     };
     compared.await.unwrap_or_else(|trouble| {
         let finding = match &trouble {
@@ -113,7 +128,85 @@ impl<'a> Sides<'a> {
         })
     }
 
-    async fn compare(&mut self, subject: &str) -> Result<Verified, Trouble> {
+    /// `None` if the mirror is empty, or ends with a batch of the source.
+    async fn compare_end(&mut self, subject: &str) -> Result<Option<LinkFinding>, Trouble> {
+        let (start, committed, end) = {
+            let status = self.replica.status();
+            (status.log_start, status.high_watermark, status.log_end)
+        };
+        if committed < end {
+            return Err(Trouble::passing(
+                "the in-sync replicas lack its last records",
+            ));
+        }
+        let found = |reason, fact: String| {
+            Ok(Some(blocker(
+                reason,
+                subject,
+                format!("The mirror cannot follow again: {fact}."),
+            )))
+        };
+        let source_end = self.offset(LATEST).await?;
+        if source_end < end {
+            let own = offsets(&(source_end..end));
+            return found(
+                Reason::Extra,
+                format!("it has {own}, and the source ends before them"),
+            );
+        }
+        if start >= end {
+            return Ok(None);
+        }
+        let last = Offset(end.0 - 1);
+        let ours = self.batch_at(Side::Mirror, last).await?;
+        let ours = ours.ok_or_else(|| Trouble::passing("its start has moved"))?;
+        if is_placeholder(&ours.header) {
+            return Ok(None);
+        }
+        let Some(theirs) = self.batch_at(Side::Source, last).await? else {
+            return found(
+                Reason::Unverified,
+                format!(
+                    "the source has deleted offset {last}, so the mirror's last record may be its own"
+                ),
+            );
+        };
+        let judging = self
+            .parts
+            .roster
+            .readers()
+            .run(move || is_copy(&ours, &theirs));
+        match judging
+            .await
+            .ok_or_else(|| Trouble::passing("the broker stops"))?
+        {
+            true => Ok(None),
+            false => found(
+                Reason::Changed,
+                format!("its last batch, which ends at offset {last}, differs from the source's"),
+            ),
+        }
+    }
+
+    /// `None` if retention or compaction has removed the batch.
+    async fn batch_at(&mut self, side: Side, offset: Offset) -> Result<Option<Batch>, Trouble> {
+        let mut from = offset;
+        Ok(match self.read(side, &mut from).await? {
+            Chunk::Batches(batches) => batches
+                .into_iter()
+                .next()
+                .filter(|batch| batch.header.base_offset <= offset),
+            Chunk::StartsAt(_) => None,
+        })
+    }
+
+    async fn compare(&mut self, topic: &str, subject: &str) -> Result<Verified, Trouble> {
+        let retention_ms = broker_config::effective::topic_settings(
+            &self.parts.config,
+            &self.parts.metadata.image(),
+            topic,
+        )
+        .delete_retention_ms;
         let (start, end) = (self.replica.status().log_start, self.copied_end());
         let (source_start, source_end) = (self.offset(EARLIEST).await?, self.offset(LATEST).await?);
         let mut comparison = Comparison::new(self.replica.is_compacted());
@@ -125,6 +218,10 @@ impl<'a> Sides<'a> {
                 .await?;
             self.fill(&mut comparison, Side::Source, &mut theirs, source_end)
                 .await?;
+            comparison.tombstone_age = TombstoneAge {
+                now_ms: wall_ms(),
+                retention_ms,
+            };
             let have_ended = (ours >= end, theirs >= source_end);
             comparison = self
                 .on_pool(comparison, move |of| of.advance(have_ended))

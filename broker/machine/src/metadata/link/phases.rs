@@ -13,6 +13,7 @@ use super::{Cause, Links, Mirror, Move, Phase, Stop};
 /// A longer message is cut, because a refusal would leave the mirror running.
 const MESSAGE_BYTES_MAX: usize = 2 << 10;
 
+/// Stored stops are recognised by this text, so it must never change.
 const AFTER_CUT: &str = "a forced recovery may have lost a promotion of this mirror, so it may have records that the source lacks; run `millrace link verify`, then `fail-over` to keep its records or `resync` to discard them";
 
 pub(super) fn move_all(image: &mut Image, moves: Vec<Move>) -> Result<(), Refusal> {
@@ -162,6 +163,13 @@ pub(in crate::metadata) fn stop_after_cut(links: &mut Links) {
         message: AFTER_CUT.into(),
     });
     move_each(links, |of| is_allowed(&of.phase, &stop), &stop);
+}
+
+impl Stop {
+    /// Whether a forced recovery has stopped the mirror as a precaution. No difference from the source is known then.
+    pub fn is_after_cut(&self) -> bool {
+        *self.message == *AFTER_CUT
+    }
 }
 
 fn move_each(links: &mut Links, is_chosen: impl Fn(&Mirror) -> bool, to: &Phase) {

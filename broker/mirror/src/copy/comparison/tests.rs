@@ -72,6 +72,55 @@ fn a_missed_tombstone_is_a_difference() {
 }
 
 #[test]
+fn a_tombstone_on_one_side_is_a_difference_while_compaction_cannot_have_removed_it() {
+    const HOUR_MS: i64 = 3_600_000;
+    let tombstone = |hour: i64| {
+        let mut builder = Builder::new(Offset(0));
+        builder.push(hour * HOUR_MS, Some(b"a"), None);
+        build(builder, &[])
+    };
+    let kinds = |ours: &[Batch], theirs: &[Batch]| {
+        let mut comparison = Comparison::new(true);
+        comparison.tombstone_age = TombstoneAge {
+            now_ms: 100 * HOUR_MS,
+            retention_ms: 24 * HOUR_MS,
+        };
+        comparison.ours.extend(ours.iter().cloned());
+        comparison.theirs.extend(theirs.iter().cloned());
+        comparison.advance((true, true));
+        comparison.finish().into_keys().collect::<Vec<_>>()
+    };
+    assert_eq!(kinds(&[], &[tombstone(99)]), [Missing]);
+    assert_eq!(kinds(&[tombstone(77)], &[]), [Extra]);
+    assert_eq!(kinds(&[], &[tombstone(76)]), []);
+    assert_eq!(kinds(&[], &[tombstone(101)]), []);
+    let later = batch(1, &["a=1"]);
+    assert_eq!(
+        kinds(
+            std::slice::from_ref(&later),
+            &[tombstone(99), later.clone()]
+        ),
+        []
+    );
+    let young = tombstone(99);
+    let kept = Kept::of(&young.header, &young.payload(), |_| true).unwrap();
+    let kept = kept.with_horizon(98 * HOUR_MS).unwrap();
+    assert_eq!(
+        kinds(&[], &[Batch::parse(&kept.build(kept.payload())).unwrap()]),
+        []
+    );
+}
+
+#[test]
+fn a_batch_is_a_copy_only_if_a_shared_record_proves_it() {
+    let whole = batch(0, &["a=1", "b=1"]);
+    assert!(is_copy(&in_epoch(1, 5), &in_epoch(9, 5)));
+    assert!(is_copy(&whole, &without(&whole, 1)));
+    assert!(!is_copy(&whole, &batch(0, &["a=1", "b=2"])));
+    assert!(!is_copy(&without(&whole, 0), &without(&whole, 1)));
+}
+
+#[test]
 fn a_batch_behind_the_range_explains_a_record() {
     let mut comparison = compared(true, &[batch(0, &["a=1"])], &[]);
     assert!(comparison.needs_later_batches());
