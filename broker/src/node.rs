@@ -204,6 +204,10 @@ impl Node {
             mesh.clone(),
             groups.clone(),
             Arc::clone(&witness),
+            // The start of the storage reports a store that cannot be opened.
+            broker_backup::stores(&config.backup, None)
+                .ok()
+                .and_then(|stores| stores.own),
         );
         opening.offer_recovery(recovery);
         let mut witnessing = JoinSet::new();

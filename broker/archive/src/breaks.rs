@@ -113,7 +113,7 @@ impl Timeline {
     /// The numbers from `oldest` to `newest`, split at the breaks.
     async fn stretches(&self, oldest: u64, newest: u64) -> Result<Vec<RangeInclusive<u64>>, Error> {
         let mut firsts = vec![oldest];
-        let each = |name: &str| {
+        let each = |name: &str, _| {
             let is_within = |number: &u64| oldest < *number && *number <= newest;
             firsts.extend(name.parse().ok().filter(is_within));
         };

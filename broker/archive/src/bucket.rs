@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use futures::{StreamExt, TryStreamExt, stream};
 use object_store::path::Path;
-use object_store::{MultipartUpload, ObjectStore, ObjectStoreExt, PutMode};
+use object_store::{MultipartUpload, ObjectMeta, ObjectStore, ObjectStoreExt, PutMode};
 use parking_lot::Mutex;
 
 use self::health::Health;
@@ -34,6 +34,16 @@ pub(crate) const READ_BYTES_MAX: u64 = 1 << 30;
 pub(crate) struct Bucket {
     client: Arc<Client>,
     health: Arc<Health>,
+}
+
+/// The time of an object's last write, by the store's clock.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Modified(i64);
+
+impl Modified {
+    fn of(object: &ObjectMeta) -> Self {
+        Self(object.last_modified.timestamp_micros())
+    }
 }
 
 enum Client {
@@ -154,17 +164,25 @@ impl Bucket {
         found.ok_or_else(|| Error::missing(path))
     }
 
+    /// `None` if the object is missing.
+    pub(crate) async fn modified(&self, path: &Path) -> Result<Option<Modified>, Error> {
+        self.noted(match self.store()?.head(path).await {
+            Err(object_store::Error::NotFound { .. }) => Ok(None),
+            found => found.map(|object| Some(Modified::of(&object))),
+        })
+    }
+
     pub(crate) async fn size(&self, path: &Path) -> Result<u64, Error> {
         let store = self.store()?;
         self.noted(store.head(path).await.map(|object| object.size))
     }
 
-    /// Calls `each` with the name of each object in `folder`, in no order. It may leave out the names up to `after`.
+    /// Calls `each` with the name and the time of each object in `folder`, in no order. It may leave out the names up to `after`.
     pub(crate) async fn list(
         &self,
         folder: &Path,
         after: Option<&Path>,
-        mut each: impl FnMut(&str) + Send,
+        mut each: impl FnMut(&str, Modified) + Send,
     ) -> Result<(), Error> {
         let store = self.store()?;
         let mut objects = match after {
@@ -176,7 +194,7 @@ impl Bucket {
             match objects.try_next().await {
                 Ok(Some(object)) => {
                     if let Some(name) = object.location.as_ref().strip_prefix(&prefix) {
-                        each(name);
+                        each(name, Modified::of(&object));
                     }
                 }
                 end => return self.noted(end.map(drop)),

@@ -18,7 +18,7 @@ impl Timeline {
     /// Writes the claim if the store lacks it. False if another cluster has continued the chain.
     pub async fn claim(&self, claim: Claim) -> Result<bool, Error> {
         let (mut newest, mut old) = (0, Vec::new());
-        let each = |name: &str| {
+        let each = |name: &str, _| {
             let number = name.parse().unwrap_or(0);
             newest = newest.max(number);
             if (1..claim.number.saturating_sub(1)).contains(&number) && old.len() < DELETIONS_MAX {

@@ -15,12 +15,24 @@ pub struct Error {
     text: Arc<str>,
     /// The path of a missing or damaged object, and what is wrong with it.
     damage: Option<Arc<(String, String)>>,
+    is_misfit: bool,
 }
 
 impl Error {
     pub fn new(text: impl Into<Arc<str>>) -> Self {
         let text = text.into();
-        Self { text, damage: None }
+        Self {
+            text,
+            damage: None,
+            is_misfit: false,
+        }
+    }
+
+    pub(crate) fn misfit(text: String) -> Self {
+        Self {
+            is_misfit: true,
+            ..Self::new(text)
+        }
     }
 
     pub(crate) fn missing(object: &dyn Display) -> Self {
@@ -32,14 +44,20 @@ impl Error {
         Self::of_object(object, &format!("damaged ({how})"))
     }
 
-    fn of_object(object: &dyn Display, state: &str) -> Self {
+    /// The error with this [`Self::object`] and this [`Self::finding`].
+    pub fn of_object(object: &dyn Display, state: &str) -> Self {
         let text = format!(
             "the object {object} is {state}: put it back from a copy of the store, or use a point that `millrace backup verify` finds restorable"
         );
         Self {
-            text: text.into(),
             damage: Some(Arc::new((object.to_string(), state.to_owned()))),
+            ..Self::new(text)
         }
+    }
+
+    /// Whether the store has answered, and a selector fits no timeline or several. Waiting will hardly help then.
+    pub fn is_misfit(&self) -> bool {
+        self.is_misfit
     }
 
     /// Whether an object is missing or damaged. Another try will not help then.

@@ -100,6 +100,17 @@ pub(crate) fn decode<T: Framed>(mut bytes: &[u8], object: &dyn Display) -> Resul
     Ok(value)
 }
 
+/// The frame with which `bytes` end, and its position.
+pub(crate) fn last<T: Framed>(bytes: &[u8]) -> Option<(usize, T)> {
+    let starts = (0..=bytes.len().checked_sub(HEADER_BYTES)?).rev();
+    let fits = |&at: &usize| {
+        let len = (bytes.len() - at - HEADER_BYTES) as u32;
+        bytes[at + 4..at + 8] == T::KIND && bytes[at + 10..at + 14] == len.to_be_bytes()
+    };
+    let decoded = |at: usize| Some((at, decode(&bytes[at..], &"").ok()?));
+    starts.filter(fits).find_map(decoded)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -167,11 +167,11 @@ fn choose<'a>(
     let fitting: Vec<&Overview> = all.iter().filter(|of| of.fits(&selector.at)).collect();
     match (&fitting[..], selector.timeline) {
         ([only], _) => Ok(only),
-        ([], Some(id)) if all.is_empty() => Err(Error::new(format!(
+        ([], Some(id)) if all.is_empty() => Err(Error::misfit(format!(
             "the object store {store} has no timeline {id}: `millrace backup list` shows its timelines"
         ))),
         ([], _) => Err(refusal(store, &selector.at, all)),
-        (several, _) => Err(Error::new(format!(
+        (several, _) => Err(Error::misfit(format!(
             "several timelines of the object store {store} fit, with the windows {}: name the timeline to restore",
             some_of(several.iter().rev().map(|of| of.describe()))
         ))),
@@ -183,7 +183,7 @@ fn refusal(store: &str, at: &At, all: &[Overview]) -> Error {
     let windows = some_of(all.iter().rev().map(Overview::describe));
     let named = all.iter().flat_map(|of| &of.window.named);
     let names = some_of(named.map(|named| named.name.clone()));
-    Error::new(match at {
+    Error::misfit(match at {
         _ if all.is_empty() => format!(
             "the object store {store} has no backup: check the URL, which must be the one that the cluster wrote to"
         ),
@@ -200,9 +200,11 @@ fn refusal(store: &str, at: &At, all: &[Overview]) -> Error {
         At::Number(number) => format!(
             "the object store {store} has no point {number}: `millrace backup list --points` shows its points"
         ),
-        At::Newest => format!(
-            "the object store {store} has no point that can be restored yet: wait until the cluster's first upload has ended"
-        ),
+        At::Newest => {
+            return Error::new(format!(
+                "the object store {store} has no point that can be restored yet: wait until the cluster's first upload has ended"
+            ));
+        }
     })
 }
 

@@ -1,7 +1,7 @@
 //! Writes the slabs and the manifest of one log.
 
 use bytes::Bytes;
-use model::archive::{ManifestRef, ObjectName};
+use model::archive::{LogKey, ManifestRef, ObjectName};
 use parking_lot::Mutex;
 use uuid::Uuid;
 
@@ -18,6 +18,7 @@ const ALLOWANCE_MS_MAX: u64 = 366 * 24 * 3_600_000;
 pub struct Slabs {
     timeline: Timeline,
     begun_ms: i64,
+    log: Option<LogKey>,
     deadlines: Mutex<Deadlines>,
     pauses: Option<Pauses>,
 }
@@ -43,6 +44,7 @@ impl Slabs {
         Self {
             timeline,
             begun_ms: now_ms,
+            log: None,
             deadlines,
             pauses: None,
         }
@@ -53,14 +55,24 @@ impl Slabs {
         self
     }
 
+    /// Marks the ids of the slabs with their log, so that [`crate::Store::rebuild`] finds them.
+    pub fn of_log(mut self, log: LogKey) -> Self {
+        self.log = Some(log);
+        self
+    }
+
     pub fn timeline(&self) -> Uuid {
         self.timeline.id
     }
 
     pub fn begin(&self) -> SlabWriter {
         let bucket = self.timeline.store.bucket.clone();
+        let mut object = self.name();
+        if let Some(log) = self.log {
+            object.id = Uuid::from_u128(object.id.as_u128() >> 32 << 32 | u128::from(mark(log)));
+        }
         SlabWriter {
-            upload: Upload::new(bucket, self.name()),
+            upload: Upload::new(bucket, object),
             blocks: Vec::new(),
             pauses: self.pauses.clone(),
         }
@@ -110,6 +122,15 @@ fn id_at(time_ms: i64) -> Uuid {
     random.copy_from_slice(&Uuid::new_v4().as_bytes()[6..]);
     let time_ms = u64::try_from(time_ms).unwrap_or(0);
     uuid::Builder::from_unix_timestamp_millis(time_ms, &random).into_uuid()
+}
+
+fn mark(log: LogKey) -> u32 {
+    frame::crc(&postcard::to_extend(&log, Vec::new()).unwrap_or_default())
+}
+
+/// Whether the object's id has the mark of the log.
+pub(crate) fn is_slab_of(object: &ObjectName, log: LogKey) -> bool {
+    begun_ms(object).is_some() && object.id.as_u128() as u32 == mark(log)
 }
 
 /// The time at which the job of a slab or a manifest began. `None` for other objects.

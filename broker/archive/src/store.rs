@@ -72,6 +72,31 @@ impl Store {
         Err(Error::new(format!("the object store {store} {fault}")))
     }
 
+    /// Writes an object with a random name, which exists while `look` runs.
+    pub async fn with_probe<T, F>(
+        &self,
+        timeline: Uuid,
+        look: impl FnOnce(ObjectName) -> F,
+    ) -> Result<T, Error>
+    where
+        F: Future<Output = Result<T, Error>>,
+    {
+        let object = ObjectName {
+            timeline,
+            deadline_ms: 0,
+            id: Uuid::new_v4(),
+        };
+        let path = path_of(&object);
+        self.bucket.put(&path, "probe".into()).await?;
+        let outcome = look(object).await;
+        let _left_to_a_sweep = self.bucket.delete(vec![path]).await;
+        outcome
+    }
+
+    pub async fn has(&self, object: &ObjectName) -> Result<bool, Error> {
+        Ok(self.bucket.find(&path_of(object), 0..1).await?.is_some())
+    }
+
     /// In the order of their ids. A timeline may have no point yet.
     pub async fn timelines(&self) -> Result<Vec<Uuid>, Error> {
         let folders = self.bucket.folders().await?;
@@ -97,9 +122,13 @@ impl Store {
         Ok(read)
     }
 
+    /// Leaves out the blocks behind the slab's entry, whose records were uploaded again into the next slab.
     pub async fn footer(&self, slab: &Slab) -> Result<Footer, Error> {
         let bytes = read::one(self, slab.object, slab.footer).await?;
-        frame::decode(&bytes, &slab.object)
+        let mut footer: Footer = frame::decode(&bytes, &slab.object)?;
+        let is_within = |block: &Block| block.from < slab.to || block.to <= slab.to;
+        footer.blocks.retain(is_within);
+        Ok(footer)
     }
 
     pub async fn block(&self, slab: &Slab, block: &Block) -> Result<Chunk, Error> {

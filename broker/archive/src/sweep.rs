@@ -15,6 +15,7 @@ use model::archive::{ManifestRef, ObjectName, PointRef, Window};
 use object_store::path::Path;
 use uuid::Uuid;
 
+use crate::bucket::Modified;
 use crate::read::ahead;
 use crate::replay::Tally;
 use crate::slabs::begun_ms;
@@ -253,16 +254,27 @@ impl Timeline {
                 garbage.push(item);
             }
         };
-        let each = |name: &str| {
-            if let Some(object) = self.object_named(name) {
-                consider(Garbage::Object(object));
-            }
-        };
-        let folder = Path::from(format!("{}/objects", self.id));
-        self.store.bucket.list(&folder, None, each).await?;
-        let each = |number| consider(Garbage::Point(number));
+        let each = |object, _| consider(Garbage::Object(object));
+        self.list_objects(None, each).await?;
+        let each = |number, _| consider(Garbage::Point(number));
         self.list_points(None, each).await?;
         Ok(garbage)
+    }
+
+    /// Calls `each` with the parcels, slabs and manifests. It may leave out those with a deadline before `from_ms`.
+    pub(crate) async fn list_objects(
+        &self,
+        from_ms: Option<i64>,
+        mut each: impl FnMut(ObjectName, Modified) + Send,
+    ) -> Result<(), Error> {
+        let folder = Path::from(format!("{}/objects", self.id));
+        let after = from_ms.map(|from_ms| Path::from(format!("{folder}/{from_ms:013}")));
+        let each = |name: &str, modified| {
+            if let Some(object) = self.object_named(name) {
+                each(object, modified);
+            }
+        };
+        self.store.bucket.list(&folder, after.as_ref(), each).await
     }
 
     /// `None` for a file that somebody else has put there.

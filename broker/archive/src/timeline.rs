@@ -8,6 +8,7 @@ use futures::{StreamExt, TryStreamExt};
 use object_store::path::Path;
 use uuid::Uuid;
 
+use crate::bucket::Modified;
 use crate::error::apart;
 use crate::frame::{self, OBJECT_BYTES_MAX};
 use crate::read::ahead;
@@ -195,11 +196,11 @@ impl Timeline {
     pub(crate) async fn newest_number(&self, known: u64) -> Result<Option<u64>, Error> {
         let mut newest = None;
         if known > 1 {
-            let note = |number| newest = newest.max(Some(number));
+            let note = |number, _| newest = newest.max(Some(number));
             self.list_points(Some(known - 1), note).await?;
         }
         if newest.is_none() {
-            let note = |number| newest = newest.max(Some(number));
+            let note = |number, _| newest = newest.max(Some(number));
             self.list_points(None, note).await?;
         }
         Ok(newest)
@@ -208,14 +209,14 @@ impl Timeline {
     pub(crate) async fn list_points(
         &self,
         after: Option<u64>,
-        mut each: impl FnMut(u64) + Send,
+        mut each: impl FnMut(u64, Modified) + Send,
     ) -> Result<(), Error> {
         let folder = Path::from(format!("{}/points", self.id));
         let after = after.map(|number| self.path(number));
-        let each = |name: &str| {
+        let each = |name: &str, modified| {
             let is_exact = |number: &u64| format!("{number:020}") == name;
             if let Some(number) = name.parse().ok().filter(is_exact) {
-                each(number);
+                each(number, modified);
             }
         };
         self.store.bucket.list(&folder, after.as_ref(), each).await

@@ -26,6 +26,8 @@ pub struct Verified {
     pub named: Vec<(NamedPoint, Verdict)>,
     /// One error for each missing or damaged object.
     pub damage: Vec<Error>,
+    /// The timelines in other stores from which points inherit objects.
+    pub elsewhere: BTreeSet<Uuid>,
 }
 
 /// Consecutive points with one verdict.
@@ -35,6 +37,8 @@ pub struct Run {
     /// The times of the first and of the last point that can be read.
     pub times_ms: Option<(i64, i64)>,
     pub verdict: Verdict,
+    /// The names of the logs that these points have as of an earlier time. Either all of the points have such logs, or none.
+    pub behind: BTreeSet<String>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -44,6 +48,8 @@ pub enum Verdict {
     Incomplete,
     /// It needs a missing or damaged object.
     Damaged,
+    /// It needs objects of a timeline that this store does not have.
+    Dependent,
 }
 
 /// A range of a log.
@@ -61,6 +67,11 @@ struct Check {
     bad_slabs: HashMap<Uuid, Vec<Span>>,
     /// Every manifest that was read.
     manifests: HashMap<Uuid, Vec<Span>>,
+    /// The timelines of the store.
+    here: Vec<Uuid>,
+    elsewhere: BTreeSet<Uuid>,
+    /// For each manifest, the ranges that lie in another store.
+    inherited: HashMap<Uuid, Vec<Span>>,
 }
 
 impl Timeline {
@@ -74,6 +85,9 @@ impl Timeline {
             bad_pieces: HashMap::new(),
             bad_slabs: HashMap::new(),
             manifests: HashMap::new(),
+            here: self.store.timelines().await?,
+            elsewhere: BTreeSet::new(),
+            inherited: HashMap::new(),
         };
         let runs = check.walk(overview.numbers()).await?;
         let mut named = Vec::new();
@@ -85,31 +99,16 @@ impl Timeline {
             };
             named.push((backup.clone(), verdict));
         }
-        let damage = check.damage.into_values().collect();
+        let with_origin = |error: Error| match error.timeline().filter(|id| *id != self.id) {
+            Some(id) => error.noting(&format!("inherited from timeline {id}")),
+            None => error,
+        };
         Ok(Verified {
             runs,
             named,
-            damage: self.with_origins(damage).await?,
+            damage: check.damage.into_values().map(with_origin).collect(),
+            elsewhere: check.elsewhere,
         })
-    }
-
-    /// Says of each inherited object which timeline it is from, and whether this store has that timeline.
-    async fn with_origins(&self, damage: Vec<Error>) -> Result<Vec<Error>, Error> {
-        let origin = |error: &Error| error.timeline().filter(|id| *id != self.id);
-        if damage.iter().all(|error| origin(error).is_none()) {
-            return Ok(damage);
-        }
-        let here = self.store.timelines().await?;
-        let explain = |error: Error| {
-            match origin(&error) {
-            Some(id) if here.contains(&id) => error.noting(&format!("inherited from timeline {id}")),
-            Some(id) => error.noting(&format!(
-                "inherited from timeline {id}, which is in another store; later points are whole once the cluster has copied it"
-            )),
-            None => error,
-        }
-        };
-        Ok(damage.into_iter().map(explain).collect())
     }
 }
 
@@ -145,12 +144,11 @@ impl Check {
                     has_looked_back = true;
                 }
                 let verdict = catalog.as_ref().map(|catalog| self.judge(catalog));
-                extend(
-                    &mut runs,
-                    number,
-                    time_ms,
-                    verdict.unwrap_or(Verdict::Damaged),
-                );
+                let verdict = verdict.unwrap_or(Verdict::Damaged);
+                let restorable = catalog.iter().filter(|_| verdict == Verdict::Restorable);
+                let behind = restorable.flat_map(|catalog| &catalog.behind);
+                let behind = behind.map(|(_, name)| name.clone()).collect();
+                extend(&mut runs, (number, time_ms), verdict, behind);
             }
         }
         Ok(runs)
@@ -242,6 +240,7 @@ impl Check {
         manifests.retain(|manifest| !self.manifests.contains_key(&manifest.object.id));
         manifests.sort_unstable_by_key(|manifest| manifest.object);
         manifests.dedup();
+        manifests.retain(|of| self.is_here(of.object.id, of.object.timeline, WHOLE));
         let store = self.timeline.store.clone();
         let read = move |manifest: ManifestRef| {
             let store = store.clone();
@@ -251,8 +250,11 @@ impl Check {
         let mut batches = manifests.try_chunks(READS_AHEAD);
         while let Some(batch) = batches.try_next().await.map_err(|failed| failed.1)? {
             let mut slabs = Vec::new();
-            for manifest in batch.iter().filter_map(|(_, read)| read.as_ref().ok()) {
-                slabs.extend(&manifest.slabs);
+            for (id, manifest) in &batch {
+                let listed = manifest.iter().flat_map(|manifest| &manifest.slabs);
+                slabs.extend(
+                    listed.filter(|of| self.is_here(*id, of.object.timeline, (of.from, of.to))),
+                );
             }
             self.read_slabs(slabs).await?;
             for (id, manifest) in batch {
@@ -271,6 +273,17 @@ impl Check {
             }
         }
         Ok(())
+    }
+
+    /// Whether the store has the timeline with this part of a manifest. If not, the manifest depends on another store.
+    fn is_here(&mut self, manifest: Uuid, timeline: Uuid, part: Span) -> bool {
+        let is_here = timeline == self.timeline.id || self.here.contains(&timeline);
+        if !is_here {
+            self.elsewhere.insert(timeline);
+            self.manifests.entry(manifest).or_default();
+            self.inherited.entry(manifest).or_default().push(part);
+        }
+        is_here
     }
 
     async fn read_slabs(&mut self, mut slabs: Vec<Slab>) -> Result<(), Error> {
@@ -348,7 +361,7 @@ impl Check {
         if !catalog.summary.is_restorable() {
             return Verdict::Incomplete;
         }
-        if self.damage.is_empty() {
+        if self.damage.is_empty() && self.inherited.is_empty() {
             return Verdict::Restorable;
         }
         let last = catalog.summary.point.number;
@@ -367,7 +380,15 @@ impl Check {
         if bad_points.next().is_some() || catalog.heads.iter().any(is_hit) {
             return Verdict::Damaged;
         }
-        Verdict::Restorable
+        let inherits = |head: &Head| {
+            let parts = head.base().and_then(|of| self.inherited.get(&of.object.id));
+            let mut parts = parts.into_iter().flatten();
+            parts.any(|&(from, to)| head.reads_block(from, to))
+        };
+        match catalog.heads.values().any(inherits) {
+            true => Verdict::Dependent,
+            false => Verdict::Restorable,
+        }
     }
 }
 
@@ -401,10 +422,18 @@ fn wrong_sizes(before: &Catalog, point: &Point) -> Vec<LogKey> {
     wrong.map(|(log, _)| log).collect()
 }
 
-fn extend(runs: &mut Vec<Run>, number: u64, time_ms: Option<i64>, verdict: Verdict) {
+fn extend(
+    runs: &mut Vec<Run>,
+    (number, time_ms): (u64, Option<i64>),
+    verdict: Verdict,
+    behind: BTreeSet<String>,
+) {
     let times_ms = time_ms.map(|time_ms| (time_ms, time_ms));
-    match runs.last_mut().filter(|run| run.verdict == verdict) {
+    let is_alike =
+        |run: &&mut Run| run.verdict == verdict && run.behind.is_empty() == behind.is_empty();
+    match runs.last_mut().filter(is_alike) {
         Some(run) => {
+            run.behind.extend(behind);
             run.numbers = *run.numbers.start()..=number;
             let joined = run
                 .times_ms
@@ -416,6 +445,7 @@ fn extend(runs: &mut Vec<Run>, number: u64, time_ms: Option<i64>, verdict: Verdi
             numbers: number..=number,
             times_ms,
             verdict,
+            behind,
         }),
     }
 }

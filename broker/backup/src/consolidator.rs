@@ -3,6 +3,7 @@
 //! Points ask for slabs, and so do the leaders of tiered partitions. A log has one job at a time.
 
 mod backlog;
+mod checking;
 mod jobs;
 mod tiering;
 
@@ -19,6 +20,7 @@ use tokio::time::Instant;
 
 pub(crate) use self::backlog::Backlog;
 use self::jobs::{JOBS_MAX, Jobs, Reservation, Target};
+use crate::proof::Proof;
 use crate::protocol::{Outcome, Want};
 use crate::source::partitions::Tiers;
 use crate::source::{Error, Sources};
@@ -26,6 +28,7 @@ use crate::source::{Error, Sources};
 pub(crate) struct Consolidator {
     metadata: metadata::Handle,
     store: Store,
+    proof: Arc<Proof>,
     order: watch::Sender<Option<Arc<Order>>>,
     /// The latest failure, until that log succeeds or is no longer wanted.
     problem: Mutex<Option<(LogKey, String)>>,
@@ -39,10 +42,11 @@ struct Order {
 }
 
 impl Consolidator {
-    pub(crate) fn new(metadata: metadata::Handle, store: Store) -> Self {
+    pub(crate) fn new(metadata: metadata::Handle, store: Store, proof: Arc<Proof>) -> Self {
         Self {
             metadata,
             store,
+            proof,
             order: watch::Sender::default(),
             problem: Mutex::default(),
             backlog: Arc::default(),
@@ -76,7 +80,7 @@ impl Consolidator {
     }
 
     pub(crate) async fn run(&self, tiers: Tiers) {
-        let (jobs, publisher) = Jobs::new(self.metadata.clone(), tiers);
+        let (jobs, publisher) = Jobs::new(self.metadata.clone(), tiers, Arc::clone(&self.proof));
         tokio::join!(
             self.schedule(&jobs),
             Box::pin(tiering::run(&jobs, &self.store, &self.backlog)),

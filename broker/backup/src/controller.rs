@@ -6,7 +6,9 @@ mod attempt;
 mod draft;
 mod expiry;
 mod lateness;
+mod neighbours;
 mod ownership;
+mod verifier;
 mod window;
 mod writer;
 
@@ -29,6 +31,8 @@ use crate::settings::Schedule;
 use crate::status::has_tiered;
 pub(crate) use draft::{is_excluded, name as log_name};
 use ownership::Ownership;
+pub(crate) use verifier::Verification;
+use verifier::Verifier;
 use writer::Writer;
 
 const RETRY_INTERVAL: Duration = Duration::from_secs(2);
@@ -39,6 +43,8 @@ const WITHDRAWALS_MAX: usize = 1_000;
 pub(crate) struct Controller {
     pub(crate) backups: Backups,
     pub(crate) store: Store,
+    /// The store from which the cluster was restored.
+    pub(crate) parent: Option<Store>,
     pub(crate) cluster_id: String,
 }
 
@@ -54,6 +60,9 @@ pub(crate) struct Observation {
     pub(crate) behind: Vec<String>,
     pub(crate) behind_count: u64,
     pub(crate) incomplete_count: u64,
+    /// Another cluster writes to the store. Other brokers get it as the `store_fault`.
+    #[serde(skip)]
+    pub(crate) neighbour: Option<String>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -103,6 +112,9 @@ impl Observed {
         let mut observation = self.0.lock().clone();
         let retried = || Some(store.last_failure()?.to_string());
         observation.problem = observation.problem.or_else(retried);
+        observation.store_fault = observation
+            .store_fault
+            .or_else(|| observation.neighbour.take());
         observation
     }
 
@@ -140,6 +152,7 @@ impl Controller {
         let metadata = &self.backups.metadata;
         while metadata.while_controller(Box::pin(self.term())).await == TermEnd::Deposed {
             *self.backups.observed.0.lock() = Observation::default();
+            *self.backups.verification.lock() = Verification::default();
         }
     }
 
@@ -180,8 +193,11 @@ impl Controller {
             Err(halt) => return halt,
         };
         let (timeline, oldest) = (writer.timeline.clone(), Mutex::default());
+        let verifier = Arc::clone(&writer.verifier);
         tokio::select! {
             halt = writer.run(&oldest) => halt,
+            never = Box::pin(verifier.run()) => match never {},
+            halt = Box::pin(self.watch_neighbours(timeline.id(), schedule)) => halt,
             halt = expiry::run(ownership, &timeline, Some((schedule, &oldest))) => halt,
         }
     }
@@ -193,8 +209,10 @@ impl Controller {
             Err(halt) => return halt,
         };
         self.backups.observed.set_store_fault(None);
+        let verifier = Verifier::new(self, timeline.clone());
         tokio::select! {
             halt = expiry::run(ownership, &timeline, None) => halt,
+            never = Box::pin(verifier.run()) => match never {},
             () = self.watch_store() => Halt::Superseded,
         }
     }

@@ -18,6 +18,7 @@ mod consolidator;
 mod controller;
 mod metrics;
 mod participant;
+mod proof;
 mod protocol;
 pub mod restore;
 mod settings;
@@ -41,7 +42,7 @@ use machine::metadata::image::Image;
 use tokio_util::sync::CancellationToken;
 
 pub use clock::distance_warning;
-use controller::{Controller, Observed};
+use controller::{Controller, Observed, Verification};
 use participant::Participant;
 pub use settings::Settings;
 use source::Sources;
@@ -70,6 +71,8 @@ pub struct Backups {
     store: Option<Store>,
     /// Current while this broker is the controller.
     observed: Observed,
+    /// Current while this broker is the controller.
+    verification: Arc<parking_lot::Mutex<Verification>>,
 }
 
 /// Opens the cluster's own store, and the one from which it was restored. Neither makes a request until it is used.
@@ -99,6 +102,7 @@ impl Backups {
             mesh,
             store: None,
             observed: Observed::default(),
+            verification: Arc::default(),
         }
     }
 
@@ -131,12 +135,13 @@ impl Backups {
             groups.keep_entries(0);
         }
         let tiers = Tiers::new(roster.clone(), stores.clone());
-        let replicas = roster.clone();
+        let (replicas, parent) = (roster.clone(), stores.parent.clone());
         let sources = move || Sources::new(&groups, &roster, &queues, &stores);
         let participant = Participant::start(&backups, store.clone(), &replicas, Box::new(sources));
         let controller = Controller {
             backups: backups.clone(),
             store,
+            parent,
             cluster_id: parts.cluster_id,
         };
         metrics::register(telemetry, backups.clone(), &participant);
@@ -171,9 +176,10 @@ impl Backups {
     }
 
     pub async fn status(&self) -> BackupStatus {
-        let (observation, of_brokers) = match self.store {
+        let (observation, verification, of_brokers) = match self.store {
             Some(_) => tokio::join!(
                 protocol::observation(&self.mesh, &self.metadata),
+                protocol::verification(&self.mesh, &self.metadata),
                 protocol::tiering_problem(&self.mesh, &self.metadata),
             ),
             None => Default::default(),
@@ -183,6 +189,7 @@ impl Backups {
         let schedule = self.settings.schedule.as_ref();
         let mut status = status::of(&image, store, schedule, observation, now_ms);
         status.tiering.problem = status.tiering.problem.take().or(of_brokers);
+        verification.unwrap_or_default().add_to(&mut status);
         status
     }
 

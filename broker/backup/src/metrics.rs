@@ -157,7 +157,13 @@ impl Figures {
         let schedule = self.backups.settings.schedule.as_ref();
         if schedule.is_some() || status::has_tiered(&image) {
             let timeline = status::timeline_in(&image, identity);
+            let last_damage = self.backups.verification.lock().last_damage.clone();
             gauges.extend([
+                (
+                    "millrace_backup_last_damage_timestamp_seconds",
+                    "On the controller: the last time at which an object was found missing or damaged, or 0",
+                    last_damage.map_or(0.0, |(_, time_ms)| time_ms as f64 / 1e3),
+                ),
                 (
                     "millrace_backup_collided",
                     "1 while a copy of this cluster writes to its timeline",

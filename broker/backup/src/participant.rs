@@ -19,10 +19,11 @@ use tokio_util::task::AbortOnDropHandle;
 use uuid::Uuid;
 
 use crate::consolidator::{Backlog, Consolidator};
+use crate::proof::Proof;
 use crate::protocol::{Noted, Outcome, POLL_WAIT, Postcard, Progress, Question, Uploaded};
 use crate::source::partitions::Tiers;
 use crate::source::{self, Sources, Task};
-use crate::{Backups, yielding};
+use crate::{Backups, status, yielding};
 
 /// An attempt ends when the controller has not asked about it for this long.
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(300);
@@ -41,6 +42,7 @@ pub(crate) struct Participant {
     store: Store,
     remote: Arc<Remote>,
     roster: Roster,
+    proof: Arc<Proof>,
     consolidator: Consolidator,
     state: Mutex<State>,
     counts: Arc<Counts>,
@@ -106,9 +108,13 @@ impl Participant {
         roster: &Roster,
         new_sources: NewSources,
     ) -> Arc<Self> {
+        let (metadata, mesh) = (backups.metadata.clone(), backups.mesh.clone());
+        let period = backups.settings.verification_period();
+        let proof = Arc::new(Proof::new(metadata.clone(), mesh, store.clone(), period));
         let participant = Arc::new(Self {
             backups: backups.clone(),
-            consolidator: Consolidator::new(backups.metadata.clone(), store.clone()),
+            consolidator: Consolidator::new(metadata, store.clone(), Arc::clone(&proof)),
+            proof,
             store,
             remote: Arc::clone(roster.remote()),
             roster: roster.clone(),
@@ -149,8 +155,22 @@ impl Participant {
         };
         tokio::select! {
             () = upkeep => {}
+            () = Box::pin(self.renew_proof()) => {}
             () = Box::pin(self.consolidator.run(tiers)) => {}
             () = Box::pin(self.recheck_damage(roster)) => {}
+        }
+    }
+
+    /// Lets the status name a broker with another store also while that broker has nothing to upload.
+    async fn renew_proof(&self) {
+        loop {
+            sleep(UPKEEP_INTERVAL).await;
+            let image = self.backups.metadata.image();
+            let timeline = status::timeline_in(&image, Some(self.store.identity()));
+            let is_used = self.backups.is_enabled() || !image.archive.tiers.is_empty();
+            if is_used && timeline.is_some_and(|timeline| !timeline.has_collided) {
+                let _kept_for_the_status = self.proof.ensure().await;
+            }
         }
     }
 
@@ -211,12 +231,26 @@ impl Participant {
             }
             Question::Observe => Postcard::encode(&self.backups.observed.get(&self.store)),
             Question::Tiering => Postcard::encode(&self.tiering_problem()),
+            Question::Has { object } => {
+                let found = self.store.has(&object).await;
+                Postcard::encode(&found.map_err(|error| error.to_string()))
+            }
+            Question::Verification => Postcard::encode(&*self.backups.verification.lock()),
+            Question::Unreadable { ranges } => {
+                for range in ranges {
+                    let error = range.error();
+                    self.remote
+                        .note_unreadable(range.partition, range.offsets, &error);
+                }
+                Postcard::encode(&true)
+            }
         })
     }
 
     fn tiering_problem(&self) -> Option<String> {
-        let damage = || self.remote.damage(&self.backups.metadata.image());
-        self.upload_problem().or_else(damage)
+        let damage = || self.roster.damage(&self.backups.metadata.image());
+        let problem = self.proof.problem().or_else(|| self.upload_problem());
+        problem.or_else(damage)
     }
 
     /// A job fails only after minutes of retries, so a request that is being retried counts too.
@@ -292,8 +326,12 @@ impl Participant {
         let (cut, sources) = (attempt.cut, Arc::clone(&attempt.sources));
         let (done, result) = watch::channel(None);
         let parcels = to.parcels(now_ms).with_pauses(self.pauses());
+        let proof = Arc::clone(&self.proof);
         let task = tokio::spawn(async move {
-            let uploaded = upload(&sources, cut, parcels, &tasks).await;
+            let uploaded = match proof.ensure().await {
+                Ok(()) => upload(&sources, cut, parcels, &tasks).await,
+                Err(unproven) => Err(unproven),
+            };
             let failed = |error: archive::Error| Progress::Failed(error.to_string());
             done.send_replace(Some(uploaded.map_or_else(failed, Progress::Done)));
         });

@@ -1,24 +1,30 @@
 //! The controller's questions to the brokers for one point.
 
+use std::ops::Range;
 use std::time::Duration;
 
 use archive::{Covered, Parcel, Position};
 use broker_metadata as metadata;
+use broker_partition::tier::GIVING_UP;
 use broker_peer::{Decode, Encode, Mesh, Service};
 use bytes::Bytes;
 use futures::future::join_all;
+use machine::metadata::feature::Level;
+use machine::metadata::image::Image;
 use model::archive::{LogKey, ObjectName};
-use model::{BrokerId, Epoch};
+use model::{BrokerId, Epoch, Offset, TopicPartition};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use crate::controller::Observation;
+use crate::controller::{Observation, Verification};
 use crate::source::Task;
 
 /// A broker answers [`Progress::Running`] after this time.
 pub(crate) const POLL_WAIT: Duration = Duration::from_secs(2);
 const OBSERVATION_TIMEOUT: Duration = Duration::from_secs(2);
+/// The level of [`Question::Has`] and of the questions after it.
+pub(crate) const CHECKS_LEVEL: Level = Level(11);
 
 /// The steps of one attempt, in their order.
 #[derive(Debug, Serialize, Deserialize)]
@@ -51,6 +57,40 @@ pub(crate) enum Question {
     Observe,
     /// For any broker. The answer is `Option<String>`: why its tiered partitions are not uploaded.
     Tiering,
+    /// For the controller. The answer is `Result<bool, String>`: whether its store has the object.
+    Has { object: ObjectName },
+    /// For the controller. The answer is a [`Verification`].
+    Verification,
+    /// For the leader of these partitions. The answer is `true`.
+    Unreadable { ranges: Vec<Unreadable> },
+}
+
+/// Tiered records whose object is missing or damaged.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Unreadable {
+    pub(crate) partition: TopicPartition,
+    pub(crate) offsets: Range<Offset>,
+    object: String,
+    finding: String,
+}
+
+impl Unreadable {
+    pub(crate) fn new(
+        partition: TopicPartition,
+        offsets: &Range<i64>,
+        error: &archive::Error,
+    ) -> Self {
+        Self {
+            partition,
+            offsets: Offset(offsets.start)..Offset(offsets.end),
+            object: error.object().unwrap_or_default().to_owned(),
+            finding: error.finding().to_owned(),
+        }
+    }
+
+    pub(crate) fn error(&self) -> archive::Error {
+        archive::Error::of_object(&self.object, &self.finding)
+    }
 }
 
 /// Each position, with a partition's leader epoch.
@@ -125,7 +165,35 @@ pub(crate) async fn observation(mesh: &Mesh, metadata: &metadata::Handle) -> Obs
     })
 }
 
-/// The first problem that a live broker has with its tiered partitions.
+/// The results of the controller's background verification.
+pub(crate) async fn verification(mesh: &Mesh, metadata: &metadata::Handle) -> Option<Verification> {
+    let controller = metadata.active_controller()?;
+    if !knows_checks(mesh, &metadata.image(), controller) {
+        return None;
+    }
+    let asked = mesh.ask_within(controller, &Question::Verification, OBSERVATION_TIMEOUT);
+    asked.await.ok()
+}
+
+pub(crate) async fn tell_unreadable(
+    mesh: &Mesh,
+    image: &Image,
+    leader: BrokerId,
+    ranges: Vec<Unreadable>,
+) {
+    if knows_checks(mesh, image, leader) {
+        let question = Question::Unreadable { ranges };
+        let asked = mesh.ask_within::<_, bool>(leader, &question, OBSERVATION_TIMEOUT);
+        let _told_again_in_the_next_round = asked.await;
+    }
+}
+
+fn knows_checks(mesh: &Mesh, image: &Image, broker: BrokerId) -> bool {
+    image.level >= CHECKS_LEVEL || broker == mesh.this_broker()
+}
+
+/// A problem that a live broker has with its tiered partitions. One that advises giving records up comes last, because
+/// another broker may still have them.
 pub(crate) async fn tiering_problem(mesh: &Mesh, metadata: &metadata::Handle) -> Option<String> {
     let image = metadata.image();
     if image.archive.tiers.is_empty() {
@@ -139,5 +207,6 @@ pub(crate) async fn tiering_problem(mesh: &Mesh, metadata: &metadata::Handle) ->
         asked.await.ok().flatten()
     };
     let answers = join_all(live.into_iter().map(ask)).await;
-    answers.into_iter().flatten().next()
+    let problems = answers.into_iter().flatten();
+    problems.min_by_key(|problem| problem.contains(GIVING_UP))
 }

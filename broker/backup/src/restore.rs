@@ -14,17 +14,22 @@ mod copier;
 mod copy;
 mod director;
 mod directory;
+mod guards;
 mod handover;
 mod inherited;
 mod jobs;
+mod lineage;
+mod offsets;
 mod order;
 mod participants;
 mod plans;
 mod publisher;
 mod report;
+mod search;
 mod settings;
 mod slab_copy;
 mod standby;
+mod starting_point;
 mod tiered;
 mod trouble;
 mod view;
@@ -37,6 +42,7 @@ use std::time::Duration;
 
 use api::admin::ClusterRestore;
 use archive::Store;
+use broker_coordinator::Coordinators;
 use broker_metadata as metadata;
 use broker_partition::tier::Stores;
 use broker_peer::Mesh;
@@ -155,7 +161,8 @@ impl Restores {
                 }
                 *self.0.waiting.lock() = None;
                 let image = self.0.metadata.image();
-                if is_current && !image.is_blank() && image.restore.cluster.is_none() {
+                let has_opened = image.restore.cluster.is_some() || image.restore.has_started_empty;
+                if is_current && !image.is_blank() && !has_opened {
                     return Err(OVERTAKEN.to_owned());
                 }
             }
@@ -166,7 +173,8 @@ impl Restores {
     async fn end_waiting(&self, groups: &Groups) -> Result<(), String> {
         let (image, settings) = (self.0.metadata.image(), self.0.settings.as_ref());
         let opened = image.restore.cluster.as_ref().map(|attempt| attempt.id);
-        let ignored = settings.filter(|_| opened.is_none());
+        let ignored =
+            settings.filter(|of| opened.is_none() && !view::has_started_empty(&image, of));
         self.0.reporter.end_waiting(ignored.map(Settings::store));
         if let Some(opened) = opened {
             let _turn = self.0.disk.lock().await;
@@ -215,7 +223,7 @@ impl Restores {
     pub fn run_jobs(
         &self,
         (store, stores): (Store, Stores),
-        queues: Queues,
+        (queues, coordinators): (Queues, Coordinators),
         stop: CancellationToken,
     ) -> BoxFuture<'static, ()> {
         self.0.store.get_or_init(|| store.clone());
@@ -224,6 +232,7 @@ impl Restores {
             store,
             stores,
             queues,
+            coordinators,
         };
         Box::pin(async move {
             stop.run_until_cancelled(worker.run()).await;
@@ -236,12 +245,19 @@ impl Restores {
         let is_unrestored = image.restore.cluster.is_none() && image.level >= LEVEL;
         let settings = self.0.settings.as_ref();
         let fails_back = settings.is_some_and(|of| standby::failback::is_asked(&image, of));
-        let reports = match self.is_pending() || is_unrestored || fails_back {
+        let has_failed_over =
+            settings.is_some_and(|of| standby::former_primary::left_at(&image, of).is_some());
+        let reports = match self.is_pending() || is_unrestored || fails_back || has_failed_over {
             true => report::gather(&self.0.mesh).await,
             false => report::Reports::new(),
         };
         let image = self.0.metadata.image();
-        view::cluster(&image, settings, &reports, self.0.metadata.now_ms())
+        view::cluster(
+            &image,
+            settings,
+            &reports,
+            crate::clock::now_ms(&self.0.metadata),
+        )
     }
 
     /// Ends the hold, if the cluster is held.

@@ -19,6 +19,10 @@ const HOUR: u64 = 3_600 * SECOND;
 const YEAR: u64 = 366 * 24 * HOUR;
 /// Points are overdue after three intervals, but not before this.
 const OVERDUE_MS_MIN: i64 = 60_000;
+/// The store is verified once in so many intervals, or so many times in a grace period without a backup.
+/// Either is 8 minutes at most by default, which leaves a round 2 minutes of the 10 within which a loss is noticed.
+const VERIFICATION_INTERVALS: u32 = 48;
+const VERIFICATIONS_IN_GRACE: u32 = 8;
 
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Settings {
@@ -45,6 +49,18 @@ impl Settings {
     /// The cluster's own store.
     pub fn store(&self) -> Option<&Location> {
         self.store.as_ref()
+    }
+
+    /// The time between two verifications of the store. It grows with the time between the other requests.
+    pub(crate) fn verification_period(&self) -> Duration {
+        let period = match &self.schedule {
+            Some(schedule) => schedule.interval * VERIFICATION_INTERVALS,
+            None => self.grace / VERIFICATIONS_IN_GRACE,
+        };
+        period.clamp(
+            Duration::from_millis(SECOND),
+            Duration::from_millis(24 * HOUR),
+        )
     }
 
     /// # Errors
@@ -142,6 +158,15 @@ mod tests {
             (EXCLUDE, "a["),
         ] {
             assert!(read(&[(key, value)]).unwrap_err().contains(key), "{key}");
+        }
+    }
+
+    #[test]
+    fn the_store_is_verified_within_eight_minutes_by_default() {
+        let url = ("millrace.object.store.url", "file:///store");
+        for enable in ["true", "false"] {
+            let settings = read(&[url, (ENABLE, enable)]).unwrap();
+            assert!((400..=480).contains(&settings.verification_period().as_secs()));
         }
     }
 

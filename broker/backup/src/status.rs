@@ -79,6 +79,10 @@ pub(crate) fn of(
         incomplete_count: seen.incomplete_count,
         backups: backups.collect(),
         tiering,
+        verified_ms: None,
+        last_damage: None,
+        last_damage_ms: None,
+        unrestored: None,
         unmatched_excludes: schedule
             .map_or_else(Vec::new, |schedule| unmatched_excludes(image, schedule)),
     }

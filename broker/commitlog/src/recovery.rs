@@ -188,6 +188,7 @@ pub(crate) fn share(
             upto: synced,
             indexed,
             unsaid_bytes: 0,
+            has_durable_name: false,
             generation: 0,
             abandoned: false,
         }),

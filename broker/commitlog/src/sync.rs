@@ -27,8 +27,16 @@ pub(crate) struct Synced {
     pub unsaid_bytes: u64,
     /// Raised when the end is cut: a sync that began before says nothing about what came after.
     pub generation: u64,
+    /// A truncation has lowered `upto` from above 0. So the name of the log's directory is durable, whatever `upto` says.
+    pub has_durable_name: bool,
     /// The log is to be removed, and another one may lie where it was: nothing more is written there.
     pub abandoned: bool,
+}
+
+impl Synced {
+    fn is_new(&self) -> bool {
+        self.upto == Offset(0) && !self.has_durable_name
+    }
 }
 
 /// What the last sync was asked for. Until it has done that, the next one has to do it, too: a log may be
@@ -132,6 +140,7 @@ impl SyncTask {
                 .map_err(Error::io("sync", path))?;
         }
         let dir = self.dir();
+        let mut is_directory_synced = false;
         // A cut or a close may have synced later changes meanwhile: the newest stays.
         if let Some((change, epochs)) = &self.epochs
             && *change > *stored_epochs
@@ -140,11 +149,13 @@ impl SyncTask {
             epochs
                 .store(disk, &dir.join(files::EPOCHS))
                 .map_err(Error::io("write epochs of", dir))?;
-            *stored_epochs = *change;
+            (*stored_epochs, is_directory_synced) = (*change, true);
         }
         if self.directory {
-            disk.sync_directory(dir).map_err(Error::io("sync", dir))?;
-            if self.shared.lock_synced().upto == Offset(0) {
+            if !is_directory_synced {
+                disk.sync_directory(dir).map_err(Error::io("sync", dir))?;
+            }
+            if self.shared.lock_synced().is_new() {
                 disk.sync_parents(dir)
                     .map_err(Error::io("sync the parents of", dir))?;
             }

@@ -5,11 +5,29 @@
 #[cfg(any(test, feature = "testing"))]
 pub mod simulated;
 
+use std::cell::OnceCell;
 use std::fs::{self, File};
 use std::io::ErrorKind::{InvalidInput, PermissionDenied, ReadOnlyFilesystem};
 use std::io::{self, Write as _};
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::Path;
+
+thread_local! {
+    static OBSERVER: OnceCell<Box<dyn Fn()>> = const { OnceCell::new() };
+}
+
+/// Calls `observer` after each later sync of this thread. A watchdog can then tell many slow syncs from one that hangs.
+///
+/// A thread keeps its first observer.
+pub fn observe_syncs(observer: impl Fn() + 'static) {
+    OBSERVER.with(|cell| drop(cell.set(Box::new(observer))));
+}
+
+fn observed<T>(outcome: T) -> T {
+    // The observer is gone while the thread's other values are dropped.
+    let _ended = OBSERVER.try_with(|cell| cell.get().map(|observer| observer()));
+    outcome
+}
 
 /// Makes the content and the attributes of a file durable, but not its name.
 pub fn sync_all(file: &File) -> io::Result<()> {
@@ -17,7 +35,7 @@ pub fn sync_all(file: &File) -> io::Result<()> {
     if simulated::sync(file)? {
         return Ok(());
     }
-    file.sync_all()
+    observed(file.sync_all())
 }
 
 /// As [`sync_all`], without the file's times.
@@ -26,7 +44,7 @@ pub fn sync_data(file: &File) -> io::Result<()> {
     if simulated::sync(file)? {
         return Ok(());
     }
-    file.sync_data()
+    observed(file.sync_data())
 }
 
 /// Makes all files and names durable in the file system that holds `directory`.
@@ -37,7 +55,7 @@ pub fn sync_file_system(directory: &File) -> io::Result<()> {
     if simulated::holds(directory)? {
         return Err(io::ErrorKind::Unsupported.into());
     }
-    Ok(rustix::fs::syncfs(directory)?)
+    Ok(observed(rustix::fs::syncfs(directory))?)
 }
 
 /// Makes the names in a directory durable.

@@ -266,11 +266,24 @@ impl Replica {
 
     /// On a leader: the lowest log end among the replicas outside the ISR whose logs have changed after `since_ms`.
     pub fn copying_from(&self, since_ms: i64) -> Option<Offset> {
+        self.lowest_copy(since_ms, |_| true)
+    }
+
+    /// As [`Self::copying_from`], for the replicas whose brokers are heard and whose logs have changed in the last two minutes.
+    pub fn catching_up_from(&self, now_ms: i64) -> Option<Offset> {
+        // Starting over takes about ten syncs, and a slow disk seconds for each.
+        const PATIENCE_MS: i64 = 120_000;
+        let is_heard = |id| !self.unheard.contains(&id);
+        self.lowest_copy(now_ms.saturating_sub(PATIENCE_MS), is_heard)
+    }
+
+    fn lowest_copy(&self, since_ms: i64, counts: impl Fn(BrokerId) -> bool) -> Option<Offset> {
         let Membership {
             replicas, in_sync, ..
         } = &self.membership;
         let followers = self.leading.as_ref()?.followers.iter();
         followers
+            .filter(|(id, _)| counts(*id))
             .filter(|(id, follower)| {
                 replicas.contains(id) && !in_sync.contains(id) && follower.moved_ms > since_ms
             })

@@ -21,6 +21,7 @@ pub use self::restoration::Restoration;
 use crate::driver::{Job, Mailbox};
 use crate::handle::Shared;
 use crate::space::Space;
+use crate::tier::Checks;
 use crate::tuning::Tuning;
 use crate::{Handle, Role, Roster};
 
@@ -79,6 +80,7 @@ pub(crate) struct Pins {
     rewrites: AtomicU64,
     /// An upload has found that compaction removed records below this offset.
     compacted_below: AtomicI64,
+    pub(crate) checks: Checks,
 }
 
 impl Backup {

@@ -19,6 +19,7 @@ mod mirroring;
 mod news;
 mod offline;
 mod open;
+mod overlap;
 mod repair;
 mod scrubbing;
 mod stuck;
@@ -114,6 +115,7 @@ struct Driver {
     unheard: Arc<BTreeSet<BrokerId>>,
     /// Partitions touched since the last write.
     touched: BTreeSet<TopicPartition>,
+    deferred: overlap::Deferred,
     /// A replica was assigned since the last write. The roster's watchers are woken once for all of them.
     has_assigned: bool,
     /// When to write down high watermarks that have moved.
@@ -154,6 +156,7 @@ pub(super) fn start(context: Arc<Context>, mailbox: Mailbox, number: usize) -> s
         deadlines: BTreeSet::new(),
         unheard: Arc::default(),
         touched: BTreeSet::new(),
+        deferred: overlap::Deferred::new(),
         has_assigned: false,
         watermarks_at_ms: i64::MAX,
         opened_all: true,
@@ -170,6 +173,7 @@ pub(super) fn start(context: Arc<Context>, mailbox: Mailbox, number: usize) -> s
 
 impl Driver {
     fn run(&mut self) {
+        self.mailbox.count_syncs();
         loop {
             let jobs = self.mailbox.take(self.next_look());
             self.cut = self.context.proposals.metadata.barrier().pass();
@@ -191,6 +195,7 @@ impl Driver {
                 }
             }
             self.write(now_ms);
+            self.apply_deferred(now_ms);
             self.look_at_clock(now_ms);
         }
     }
@@ -204,6 +209,7 @@ impl Driver {
                 settings,
             } => self.assign(partition, &topic, membership, settings, now_ms),
             Job::Tier { partition, tier } => self.set_tier(partition, tier, now_ms),
+            Job::Checked { partition, end } => self.pass_check(partition, end, now_ms),
             Job::Inherit {
                 partition,
                 older,
@@ -300,9 +306,7 @@ impl Driver {
                 epoch,
                 answer,
                 done,
-            } => self.with(partition, |hosted| {
-                hosted.fetched(epoch, answer, now_ms, done);
-            }),
+            } => self.fetched(partition, (epoch, answer, done), now_ms),
             Job::Compacted {
                 partition,
                 stop,

@@ -182,6 +182,7 @@ pub fn start(parts: Parts) -> std::io::Result<Partitions> {
     std::fs::create_dir_all(&logs)?;
     let file_system = Arc::new(FileSystem::holding(&logs)?);
     let keeper = tier::keeper::Keeper::new(this, metadata.clone(), remote.clone());
+    let clock = clock::Clock::start();
     let context = Arc::new(Context {
         this,
         watermarks: Arc::new(replica::Watermarks::load(&directory)),
@@ -195,7 +196,7 @@ pub fn start(parts: Parts) -> std::io::Result<Partitions> {
         },
         remover,
         remote,
-        clock: clock::Clock::start(),
+        clock,
         roster: roster.clone(),
         sessions,
         refetch: peers::Refetch::new(mesh.clone(), runtime.clone()),
@@ -207,7 +208,7 @@ pub fn start(parts: Parts) -> std::io::Result<Partitions> {
             throttles.clone(),
         ),
         proposals: proposals::Proposals::new(this, metadata.clone(), runtime.clone()),
-        syncers: sync::Syncers::start(config.syncers, file_system.clone())?,
+        syncers: sync::Syncers::start(config.syncers, file_system.clone(), clock)?,
         file_system,
         tuning: tuner.tuning.clone(),
         cleaner: tuner.cleaner.clone(),

@@ -1,6 +1,7 @@
 //! Threads that wait for the disk so that drivers do not. A few logs are synced each by itself, at the
 //! same time; when more wait, all of them with one call.
 
+use std::sync::atomic::{AtomicI64, Ordering};
 use std::{collections::VecDeque, sync::Arc};
 
 use broker_runtime::slow_sync::PARTITIONS;
@@ -9,11 +10,13 @@ use model::Offset;
 use parking_lot::{Condvar, Mutex};
 use replica::SyncTask;
 
-use super::{driver::Job, handle::Handle, threads};
+use super::{clock::Clock, driver::Job, handle::Handle, threads};
 
 /// So many logs that wait at once are synced together. One by one, twelve with 32 KB each take three times the
 /// processor time, a hundred fifteen times.
 const TOGETHER_MIN: usize = 6;
+
+const IDLE: i64 = i64::MAX;
 
 /// A sync to be done, and who wants to know.
 pub(super) struct Pending {
@@ -32,6 +35,8 @@ struct Queue {
     filled: Condvar,
     /// That of all logs.
     file_system: Arc<FileSystem>,
+    /// For each thread, when its present call to the disk began, or [`IDLE`].
+    calling_since_ms: Vec<Arc<AtomicI64>>,
 }
 
 /// Logs (`T` stands for one) that wait for a thread, the first to come first.
@@ -51,17 +56,32 @@ enum Work<T> {
 }
 
 impl Syncers {
-    pub(super) fn start(threads: usize, file_system: Arc<FileSystem>) -> std::io::Result<Self> {
+    pub(super) fn start(
+        threads: usize,
+        file_system: Arc<FileSystem>,
+        clock: Clock,
+    ) -> std::io::Result<Self> {
         let queue = Arc::new(Queue {
             waiting: Mutex::default(),
             filled: Condvar::new(),
             file_system,
+            calling_since_ms: (0..threads).map(|_| Arc::new(IDLE.into())).collect(),
         });
-        for number in 0..threads {
-            let queue = queue.clone();
-            threads::spawn(format!("log-sync-{number}"), move || queue.work())?;
+        for (number, since_ms) in queue.calling_since_ms.iter().enumerate() {
+            let (queue, since_ms) = (queue.clone(), since_ms.clone());
+            threads::spawn(format!("log-sync-{number}"), move || {
+                queue.work(&since_ms, clock)
+            })?;
         }
         Ok(Self(Arc::new(Owner(queue))))
+    }
+
+    /// The disk has answered every call that these threads made before this time.
+    pub(super) fn answered_until_ms(&self, now_ms: i64) -> i64 {
+        let calls = self.0.0.calling_since_ms.iter();
+        calls
+            .map(|since| since.load(Ordering::Relaxed))
+            .fold(now_ms, i64::min)
     }
 
     /// Takes what comes due at once together, lest the first be synced alone. At most one sync of a log is
@@ -84,9 +104,15 @@ impl Syncers {
 }
 
 impl Queue {
-    fn work(&self) {
+    fn work(&self, calling_since_ms: &Arc<AtomicI64>, clock: Clock) {
+        let since_ms = calling_since_ms.clone();
+        let begin_call = move || since_ms.store(clock.now_ms(), Ordering::Relaxed);
+        durable::observe_syncs(begin_call.clone());
         loop {
-            match self.next() {
+            calling_since_ms.store(IDLE, Ordering::Relaxed);
+            let work = self.next();
+            begin_call();
+            match work {
                 Work::One(Pending { task, replica }) => {
                     tell(replica, PARTITIONS.time(|| task.run()))
                 }

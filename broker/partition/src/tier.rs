@@ -6,6 +6,7 @@
 //! ```
 
 mod cache;
+mod checks;
 mod damage;
 mod demands;
 pub mod footer;
@@ -25,10 +26,14 @@ mod summary;
 #[cfg(test)]
 pub(crate) mod tests;
 
+pub use checks::Check;
+pub(crate) use checks::Checks;
+pub use damage::GIVING_UP;
 pub use rate_limiter::RateLimiter;
 pub(crate) use reading::Found;
 pub use remote::Remote;
 pub(crate) use remote::Surroundings;
+pub use salvage::Cursor;
 pub use search::Precision;
 pub use stores::Stores;
 pub use summary::Summary;

@@ -12,6 +12,7 @@
     deny(clippy::unwrap_used, clippy::expect_used, clippy::indexing_slicing)
 )]
 
+mod backup;
 mod fingerprint;
 mod history;
 mod judge;

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use api::admin::{RECOVERY_NAME_CHARS_MAX, RecoveryReport, RecoveryRequest, RecoveryState};
+use archive::Store;
 use broker_peer::{Address, Encode, Json, Mesh, Question, Service};
 use broker_raft::{GroupId, Groups};
 use futures::future::BoxFuture;
@@ -18,6 +19,7 @@ use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 use uuid::Uuid;
 
+use crate::backup;
 use crate::judge::Statement;
 use crate::plan::{self, Order, Survivor, Survivors};
 use crate::witness::Witness;
@@ -67,18 +69,27 @@ pub struct Recoverer {
     mesh: Mesh,
     groups: Groups,
     witness: Arc<Witness>,
+    /// The cluster's own.
+    store: Option<Store>,
     deciding: Arc<Mutex<()>>,
 }
 
 impl Recoverer {
     /// Serves [`Service::Recovery`].
-    pub fn start(cluster_id: &str, mesh: Mesh, groups: Groups, witness: Arc<Witness>) -> Self {
+    pub fn start(
+        cluster_id: &str,
+        mesh: Mesh,
+        groups: Groups,
+        witness: Arc<Witness>,
+        store: Option<Store>,
+    ) -> Self {
         witness.attach_groups(groups.clone());
         let this = Self {
             cluster_id: cluster_id.into(),
             mesh,
             groups,
             witness,
+            store,
             deciding: Arc::default(),
         };
         let serving = this.clone();
@@ -184,7 +195,11 @@ impl Recoverer {
             )));
         }
         if request.dry_run {
-            return Ok(answer(RecoveryState::Planned, report));
+            // The operator asks every broker at once, and a slow store must not make them wait in turn.
+            drop(deciding);
+            return Ok(self
+                .with_backup(&image, answer(RecoveryState::Planned, report))
+                .await);
         }
         let order = Order {
             number: latest
@@ -209,7 +224,17 @@ impl Recoverer {
             summary = report.summary(),
             "a forced recovery starts"
         );
-        Ok(answer(RecoveryState::Started, report))
+        drop(deciding);
+        Ok(self
+            .with_backup(&image, answer(RecoveryState::Started, report))
+            .await)
+    }
+
+    async fn with_backup(&self, image: &Image, mut report: RecoveryReport) -> RecoveryReport {
+        if let Some(store) = &self.store {
+            report.backup = backup::compare(store, image, &report).await;
+        }
+        report
     }
 
     async fn forward(

@@ -91,6 +91,13 @@ impl Local {
         }
     }
 
+    /// Whether [`Self::fetched`] would wait for syncs: the answer cuts the log, or moves its start.
+    pub fn syncs_for(&self, answer: &Answer) -> bool {
+        let start = self.log.start_offset();
+        self.is_cut_by(answer)
+            || matches!(answer, Answer::Records { log_start, .. } if *log_start > start)
+    }
+
     /// The same records may have come twice, to a follower that reported again meanwhile; the leader says
     /// each watermark once. It found this log alike up to where the answer begins, and what has been added
     /// since came from it.
@@ -146,7 +153,8 @@ impl Local {
         }
         // What the leader deleted goes here too, but nothing above what is known to be committed.
         let upto = log_start.min(high_watermark).min(self.log.end_offset());
-        if upto > self.log.start_offset() {
+        self.leader_start = upto;
+        if upto > self.log.start_offset() && self.awaited_start().is_none() {
             self.log.delete_before(upto)?;
         }
         self.machine.copied(self.ends(), high_watermark);
@@ -225,6 +233,7 @@ impl Local {
         self.delivering.cut(start);
         self.holding.forget(&self.directory)?;
         self.log.reset_to(start)?;
+        self.leader_start = Offset(0);
         self.holding.reset(&self.directory, start);
         let producers = self.recount_producers()?;
         self.machine.truncated(self.ends(), producers, now_ms);

@@ -94,6 +94,13 @@ impl Local {
         effects
     }
 
+    /// The disk has answered every call that was made before `at_ms`. A sync of the log may need many calls, and may wait for those of
+    /// other logs, so its time limit counts from then.
+    pub fn disk_answered(&mut self, at_ms: i64) {
+        let earliest = at_ms.saturating_add(self.timing.sync_timeout_ms);
+        self.sync.overdue_ms = self.sync.overdue_ms.map(|due| due.max(earliest));
+    }
+
     /// Leaves the in-sync set when a sync is overdue and the others suffice. Where they do not, slow is better than
     /// nothing.
     pub(crate) fn give_way_if_stalled(&mut self, now_ms: i64) -> Vec<Effect> {

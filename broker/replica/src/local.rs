@@ -118,6 +118,10 @@ pub struct Local {
     /// High watermark as it was noted there.
     pub(crate) watermark_at: Offset,
     pub(crate) tier: Option<Tier>,
+    /// See [`Self::await_checks`].
+    pub(crate) awaits_checks: bool,
+    /// The committed start of the leader's local log in its last answer.
+    pub(crate) leader_start: Offset,
     /// The role that this replica takes when it has [refilled](Self::refill) its log.
     pub(crate) elected: Option<Membership>,
     /// The producers were counted from this offset on, without a file that has the older ones.

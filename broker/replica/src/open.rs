@@ -120,6 +120,8 @@ impl Opening<'_> {
             counted_from: counted.from,
             tiered_producers: None,
             leader_compacted_to: Offset(0),
+            awaits_checks: false,
+            leader_start: Offset(0),
         })
     }
 }

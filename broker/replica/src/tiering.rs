@@ -34,6 +34,28 @@ impl Local {
             .map_or_else(|| self.log.start_offset(), |tier| tier.start)
     }
 
+    /// While the partition is tiered, the follower takes over its leader's start only in [`Self::follow_start`].
+    pub fn await_checks(&mut self) {
+        self.awaits_checks = true;
+    }
+
+    /// The leader's start, if this follower has to take it over by [`Self::follow_start`].
+    pub fn awaited_start(&self) -> Option<Offset> {
+        let is_awaited = self.awaits_checks && self.tier.is_some() && !self.machine.is_leading();
+        is_awaited.then(|| self.leader_start.min(self.log.end_offset()))
+    }
+
+    /// Deletes the records that the leader has deleted, as far as they are below `checked`.
+    ///
+    /// # Errors
+    /// As [`commitlog::Log::delete_before`].
+    pub fn follow_start(&mut self, checked: Offset) -> Result<(), Error> {
+        match self.awaited_start().map(|start| start.min(checked)) {
+            Some(start) if start > self.log.start_offset() => self.log.delete_before(start),
+            _ => Ok(()),
+        }
+    }
+
     /// Deletes the records below the tier's start, and then the segments that neither `local` nor one of the `needs` keeps.
     ///
     /// # Errors
@@ -120,7 +142,10 @@ impl Local {
     pub(crate) fn drop_unproven(&mut self, leader_start: Offset, now_ms: i64) -> Result<(), Error> {
         let (start, end) = (self.log.start_offset(), self.log.end_offset());
         let is_detached = self.tier.is_some() && start < end && end == leader_start;
-        match is_detached && self.machine.last_stable_offset() < end {
+        // This leader has compared the log before it sent a record of its own epoch.
+        let epoch = Some(self.machine.membership().leader_epoch);
+        let is_compared = || self.reader.epoch_at(Offset(end.0 - 1)) == epoch;
+        match is_detached && self.machine.last_stable_offset() < end && !is_compared() {
             true => self.start_over(end, now_ms),
             false => Ok(()),
         }

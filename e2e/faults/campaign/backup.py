@@ -1,6 +1,7 @@
 """Runs the campaign with a backup and with tiered topics, and restores a new cluster at its end."""
 
 import contextlib
+import re
 import uuid
 from collections.abc import Iterator
 
@@ -32,9 +33,10 @@ class Store:
     def keys(self, prefix: str = "millrace.object.store") -> list[str]:
         return [f"{prefix}.url={self.url}", f"{prefix}.endpoint={self.proxy.endpoint}", f"{prefix}.credentials.dir={self.secret}"]
 
-    def verify(self) -> None:
+    def verify(self, may_be_damaged: bool) -> None:
+        """After a loss of objects only the last point must be sound."""
         ended = run(self.binary, "backup", "verify", self.url, f"--endpoint={self.proxy.endpoint}", f"--keys-dir={self.secret}", check=False)
-        if ended.returncode:
+        if ended.returncode and not (may_be_damaged and re.search(rf" {LAST_POINT} .* restorable\n", ended.stdout)):
             raise Failure(f"the backup is damaged:\n{ended.stdout}{ended.stderr}")
         print(f"the backup is verified; requests to the store: {dict(self.proxy.counts)}", flush=True)
 

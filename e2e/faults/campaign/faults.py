@@ -151,6 +151,11 @@ class Faults:
         """Every sync of every broker takes 2 s, later also less. The controller dies; leaders are elected and it registers again."""
         everybody, controller = range(self.brokers.count), self.controller()
         sync_ms = self.dice.choice([200, 700, 2000]) if self.name in self.gaps else 2000
+
+        def stalls(broker: int) -> int:
+            return self.brokers.log(broker).read_bytes().count(b"longer than millrace.log.sync.timeout.ms")
+
+        before = [stalls(broker) for broker in everybody]
         with self.brokers.environment.changed(everybody, sync_ms=sync_ms):
             self.restart([controller], self.SLOW_HEAL_S)
             back = time.monotonic()
@@ -158,6 +163,8 @@ class Faults:
                      lambda: min(self.oldest_ack(), *(p.last_ack for p in self.publishing)) > back)
         if silent := [b for b in everybody if b"slow disk syncs" not in self.brokers.log(b).read_bytes()]:
             raise Failure(f"brokers {silent} have not logged their slow syncs")
+        if stalled := [b for b in everybody if stalls(b) > before[b]]:
+            raise Failure(f"brokers {stalled} took syncs of {sync_ms} ms for a disk that hangs")
 
     def slow_dns(self) -> None:
         """Every lookup takes 2 s. Two brokers die, and have to find each other and the third."""
@@ -190,7 +197,10 @@ class Faults:
         for broker in brokers:
             self.brokers.signal(broker, signal.SIGKILL)
         wait_for(f"brokers {brokers} are dead", self.LASTS_S, lambda: self.brokers.deaths >= deaths + len(brokers))
-        wait_for(f"brokers {brokers} are ready again ({self.name})", within_s, lambda: all(map(self.brokers.ready, brokers)))
+        try:
+            wait_for(f"brokers {brokers} are ready again ({self.name})", within_s, lambda: all(map(self.brokers.ready, brokers)))
+        except Failure as failure:
+            raise Failure(f"{failure}; the health is {self.brokers.asked('health')}") from None
 
     def member(self) -> tuple[int, dict[int, list[int]]]:
         """A member of some shard, and the members of each of its shards."""

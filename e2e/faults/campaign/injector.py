@@ -18,6 +18,7 @@ from disasters import RESERVE_BYTES, Disasters
 from faults import Faults
 from load import PARTITIONS, SEGMENT_S, TOPIC
 from stage import Stage
+from store_faults import StoreFaults
 from watch import Watch
 
 # The second fault begins at most so long after the first.
@@ -58,8 +59,9 @@ class Injector:
         disasters, changes = Disasters(self.stage, options.backlog_mib << 20), Changes(self.stage)
         self.owners: dict[str, object] = {**dict.fromkeys(schedule.DISASTERS, disasters), **dict.fromkeys(schedule.CHANGES, changes)}
         self.backup = Backup(self.stage, store, options.mixed) if store else None
+        self.store_faults = StoreFaults(self.stage, store) if store else None
         if self.backup:
-            self.owners |= dict.fromkeys(schedule.OF_THE_STORE, self.backup)
+            self.owners |= {"store_away": self.backup, **dict.fromkeys(schedule.OF_OBJECTS, self.store_faults)}
             faults.is_tiered = True
 
     def served_at(self) -> dict[str, float]:
@@ -90,6 +92,8 @@ class Injector:
         self.faults.inject(name, lambda: self.strike(name, first, second), lambda: self.recover(name))
         for _ in range(further):
             self.history.add("heal")
+        if self.store_faults:
+            self.store_faults.drill(is_due=name in (*schedule.OF_OBJECTS, "step_clock"))
 
     def strike(self, name: str, first: Callable[[], None], second: str | None) -> None:
         with self.watch.suspended() if name in schedule.UNREPORTED else contextlib.nullcontext():

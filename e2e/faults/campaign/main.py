@@ -16,7 +16,7 @@ and read back. Fails when
 - a broker's health report disagrees with what the clients saw, or its disk use stays above the bound after a drain,
 - a use of --mixed has a wrong result, or a broker panics,
 - with --protocols: an MQTT session or a retained message is lost, QoS 2 delivers twice, or a delivery comes without link credit,
-- with --backup: nothing was tiered, the backup is damaged, or a cluster that is restored from it breaks one of those rules.
+- with --backup: nothing was tiered, the backup is damaged, a verified point cannot be restored, or a restored cluster breaks one of those rules.
 
 Disks are also lost, restored from old copies and filled by a backlog. Brokers are removed and rebalanced, and topics and queues deleted."""
 
@@ -75,7 +75,7 @@ def restore(injector: Injector, history: History, a) -> list[str]:
     """Verifies the backup, and reads everything back from a cluster that is restored from it."""
     history.add("restored")
     try:
-        injector.backup.store.verify()
+        injector.backup.store.verify(may_be_damaged=injector.store_faults.has_lost_objects)
         with injector.backup.restored(broker_keys(injector.brokers, a)) as (brokers, admin):
             found, delivered = read_back(brokers, history, a.retain)
             print(f"the restored cluster has {found} records, and the messages {delivered}")

@@ -1,11 +1,12 @@
-"""Names the faults of disasters.py, changes.py and backup.py, and says which faults may overlap.
+"""Names the faults of disasters.py, changes.py, backup.py and store_faults.py, and says which faults may overlap.
 
 The second fault of a pair destroys no data, and strikes another broker than the first. So a majority of every partition and
 Raft group survives, although it may not serve until both faults have ended."""
 
 DISASTERS = ("lost_disk", "old_disk", "flip_any_file", "backlog_fills_disks", "kill_all_one_late", "majority_away")
 CHANGES = ("remove_broker", "rebalance", "delete_topic", "delete_queue")
-OF_THE_STORE = ("store_away",)
+OF_OBJECTS = ("remove_objects", "damage_objects", "other_store")
+OF_THE_STORE = ("store_away", *OF_OBJECTS)
 SECOND_FAULTS = ("kill_leader", "kill_controller", "pause_leader", "pause_controller", "isolate_leader", "isolate_controller",
                  "deaf_leader", "mute_leader", "cut_off_leader", "lossy")
 # These faults have conditions that a second fault would break.

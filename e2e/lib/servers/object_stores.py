@@ -50,9 +50,22 @@ def installed(*command: object) -> str:
     return ended.stdout.strip()
 
 
+def seaweedfs(server: int = 0) -> int:
+    """The port of an S3 server that has BUCKET. Another number starts another server."""
+    return seaweedfs_ports(server)["s3.port"]
+
+
+def seaweedfs_file(method: str, path: str, body: bytes | None = None) -> bytes:
+    """Reads, replaces or deletes an object of the first server without a signature. `path` begins with the bucket."""
+    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", seaweedfs_ports(0)["filer.port"])) as connection:
+        connection.request(method, f"/buckets{path}", body)
+        response = connection.getresponse()
+        assert response.status < 300, (method, path, response.status)
+        return response.read()
+
+
 @functools.cache
-def seaweedfs() -> int:
-    """The port of an S3 server that has BUCKET."""
+def seaweedfs_ports(_server: int) -> dict[str, int]:
     programs, folder = installed(HERE / "seaweedfs"), scratch()
     keys = {"accessKey": S3_KEYS["AWS_ACCESS_KEY_ID"], "secretKey": S3_KEYS["AWS_SECRET_ACCESS_KEY"]}
     user = {"name": "millrace", "credentials": [keys], "actions": ["Read", "Write", "List"]}
@@ -74,7 +87,7 @@ def seaweedfs() -> int:
     # A file is accepted once the volumes are up, and its folder is the bucket.
     until("the S3 server's volumes", lambda: status(ports["filer.port"], "PUT", f"/buckets/{BUCKET}/ready", body=bytes(5000)) == 201)
     until("the S3 server", lambda: status(ports["s3.port"], "GET", "/healthz") == 200)
-    return ports["s3.port"]
+    return ports
 
 
 @functools.cache

@@ -55,6 +55,10 @@ class Proxy(http.server.ThreadingHTTPServer):
         # With the store's secret key, requests lose their KMS key. Answers to these methods confirm it all the same.
         self.kms_secret: str | None = None
         self.confirms_kms: tuple[str, ...] = ()
+        # The requests of these addresses go to another port.
+        self.diverted: dict[str, int] = {}
+        # The paths of the latest uploads that were not diverted, each with its monotonic time.
+        self.uploads: collections.deque[tuple[float, str]] = collections.deque(maxlen=1000)
         # How often each fault and each method has happened. Parts and uploads with a checksum count as "part" and "checksum".
         self.counts: collections.Counter[str] = collections.Counter()
         self.random = random.Random(1)
@@ -102,10 +106,13 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if self.server.kms_secret:
             sent = without_encryption(self.command, self.path, sent, self.server.kms_secret)
         # The header Host stays, because it is signed.
-        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.server.upstream_port)) as upstream:
+        port = self.server.diverted.get(self.client_address[0], self.server.upstream_port)
+        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port)) as upstream:
             upstream.request(self.command, self.path, body or None, sent)
             response = upstream.getresponse()
             status, headers, body = response.status, response.getheaders(), response.read()
+        if (self.command, status, port) == ("PUT", 200, self.server.upstream_port) and "?" not in self.path:
+            self.server.uploads.append((time.monotonic(), self.path))
         if status == 412 and self.server.ignores_conditions:
             status, headers, body = 200, [("ETag", '"0"')], b""
         if self.command in self.server.confirms_kms:

@@ -81,7 +81,7 @@ class Damage(Tiering):
         self.check_repair()
 
     def test_a_slab_that_is_cut_short_is_given_up_by_deleting_its_records(self):
-        self.slab.write_bytes(self.whole[:-100])
+        self.slab.write_bytes(self.whole[: len(self.whole) // 2])
         self.check_error()
         self.topic.cluster.millrace("topic", "trim", self.topic.name, "--before", 60)
         self.assertEqual(self.topic.read(), list(range(60, 90)))

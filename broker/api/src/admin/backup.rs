@@ -31,6 +31,17 @@ pub struct BackupStatus {
     /// The patterns of `millrace.backup.exclude` that match no topic.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unmatched_excludes: Vec<String>,
+    /// When the controller last found every object of the newest point and of the tiered partitions.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub verified_ms: Option<i64>,
+    /// The last missing or damaged object that this controller has learnt of. Earlier points may still need it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_damage: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_damage_ms: Option<i64>,
+    /// The cluster started empty, although its store has a recent backup of an earlier cluster. One sentence with the ways out.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unrestored: Option<String>,
 }
 
 /// The partitions whose older records are in the object store. Tiering works also while the backup is off.
@@ -59,7 +70,7 @@ pub enum BackupState {
     Partial,
     /// The newest point is overdue.
     Stale,
-    /// Points are overdue, and `problem` has the cause.
+    /// Points are overdue, or the newest one needs a missing or damaged object. `problem` has the cause.
     Failing,
     /// A copy of this cluster writes to the same timeline.
     Collided,

@@ -60,6 +60,9 @@ pub struct RecoveryReport {
     pub queues_lost: Named<QueueName>,
     /// Below feature level 10, partitions at risk and lost ones stay offline until an unclean election.
     pub needs_unclean_election: bool,
+    /// How the newest point of the backup compares with the kept brokers, in words. Absent without an object store.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub backup: Option<String>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -111,6 +114,7 @@ impl RecoveryReport {
                 self.queues_at_risk.to_string(),
             ),
             ("queues that start empty", self.queues_lost.to_string()),
+            ("backup", self.backup.clone().unwrap_or_default()),
         ];
         if self.needs_unclean_election {
             findings.push((

@@ -7,12 +7,18 @@ use super::{Named, Owner};
 /// The restore of the whole cluster.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct ClusterRestore {
+    /// Differs for each restore, also of the same point.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub id: Option<String>,
     pub phase: RestorePhase,
     /// One sentence for people.
     pub message: String,
     /// Why the restore does not advance, with the way out. The brokers keep trying.
     #[serde(default)]
     pub problem: Option<String>,
+    /// The restore's keys cause the problem.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub needs_edit: bool,
     /// The URL and the endpoint of the store that is read.
     #[serde(default)]
     pub store: Option<String>,

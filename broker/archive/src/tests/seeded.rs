@@ -7,7 +7,7 @@ use uuid::Uuid;
 use super::cluster::{Cluster, MINUTE_MS};
 use super::faulty::{self, Faulty};
 use crate::store::path_of;
-use crate::{Error, Sweeper, Verdict};
+use crate::{Error, Inventory, Needed, Sweeper, Verdict};
 
 const WINDOW_MS: i64 = 120 * MINUTE_MS;
 const GRACE: Duration = Duration::from_secs(20 * 60);
@@ -216,6 +216,48 @@ async fn verify_reads_each_object_once_and_agrees_with_a_restore_of_each_point()
         }
     }
     assert!(verdicts.contains(&Verdict::Damaged) && verdicts.contains(&Verdict::Restorable));
+}
+
+#[tokio::test]
+async fn an_inventory_finds_each_object_without_which_the_newest_point_cannot_be_restored() {
+    let mut found = 0;
+    for seed in seeds() {
+        let (store, faulty) = faulty::store();
+        let mut cluster = Cluster::new(seed, store.timeline(Uuid::new_v4()));
+        live(&mut cluster, &faulty, 40, seed).await;
+        let (timeline, newest) = (cluster.timeline.clone(), cluster.window.newest.unwrap());
+        let catalog = timeline.catalog(newest.number).await.unwrap();
+        let bases = catalog.heads.iter().filter_map(|(log, head)| {
+            let start = if head.has_base { i64::MIN } else { head.start };
+            Some((*log, head.base()?, start))
+        });
+        let needed = Needed {
+            catalog: Some(&catalog),
+            manifests: bases.collect(),
+        };
+        let mut inventory = Inventory::new(timeline, None);
+        assert_eq!(inventory.check(&needed, &|_| false).await, Ok(vec![]));
+        let paths = faulty.paths().await;
+        for _ in 0..16 {
+            let path = &paths[cluster.dice.below(paths.len())];
+            let whole = faulty.bytes(path).await;
+            // A listing shows a missing object, and the later time of one that is cut short.
+            let is_cut = cluster.dice.one_in(2);
+            faulty.replace(path, is_cut.then(|| vec![0])).await;
+            let losses = inventory.check(&needed, &|_| false).await.unwrap();
+            let is_lost = cluster.restore(newest.number).await.is_err();
+            let is_inherited = !path
+                .as_ref()
+                .starts_with(&cluster.timeline.id().to_string());
+            if !(is_cut && is_inherited) {
+                assert_eq!(!losses.is_empty(), is_lost, "seed {seed}, {path}");
+            }
+            found += losses.len();
+            faulty.replace(path, Some(whole)).await;
+            assert_eq!(inventory.check(&needed, &|_| false).await, Ok(vec![]));
+        }
+    }
+    assert!(found > 0);
 }
 
 #[tokio::test]

@@ -20,6 +20,8 @@ pub(super) struct Led {
     /// The end up to which slabs are due. It lies behind the present ones.
     pub(super) due: Option<Offset>,
     pub(super) is_inherited: bool,
+    /// The noted ranges with a missing or damaged object.
+    pub(super) damaged_ranges: usize,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -28,6 +30,8 @@ pub(super) enum Work {
     Write,
     /// Copies inherited slabs.
     Copy,
+    /// Replaces missing or damaged objects.
+    Mend,
 }
 
 pub(super) enum Ended {
@@ -56,6 +60,7 @@ struct Entry {
     was_copied_last: bool,
     write: Option<Setback>,
     copy: Option<Setback>,
+    mend: Option<Setback>,
 }
 
 /// A series of jobs without progress.
@@ -86,12 +91,17 @@ impl Entry {
         let writes = self.needs_write() && is_ready(&self.write);
         let copies = self.led.is_inherited && is_ready(&self.copy);
         let copies = copies && !(writes && self.was_copied_last);
-        let work = [copies.then_some(Work::Copy), writes.then_some(Work::Write)];
+        let mends = self.led.damaged_ranges > 0 && is_ready(&self.mend);
+        let work = [
+            mends.then_some(Work::Mend),
+            copies.then_some(Work::Copy),
+            writes.then_some(Work::Write),
+        ];
         work.into_iter().flatten()
     }
 
     fn failing(&self) -> impl Iterator<Item = &Setback> {
-        let setbacks = self.write.iter().chain(&self.copy);
+        let setbacks = self.write.iter().chain(&self.copy).chain(&self.mend);
         setbacks.filter(|of| of.problem.is_some())
     }
 }
@@ -108,7 +118,12 @@ impl Backlog {
                 was_copied_last: false,
                 write: None,
                 copy: None,
+                mend: None,
             });
+            // New damage or a later start may give a job something to do.
+            let has_news = led.damaged_ranges > entry.led.damaged_ranges
+                || led.tier.start != entry.led.tier.start;
+            entry.mend.take_if(|_| has_news || led.damaged_ranges == 0);
             let end = |led: &Led| led.tier.manifest.map(|of| of.end);
             let has_grown = end(&led) > end(&entry.led);
             let since = entry.waiting_since.filter(|_| !has_grown);
@@ -153,6 +168,7 @@ impl Backlog {
         let (setback, pause_max) = match work {
             Work::Write => (&mut entry.write, PAUSE.1),
             Work::Copy => (&mut entry.copy, COPY_PAUSE_MAX),
+            Work::Mend => (&mut entry.mend, COPY_PAUSE_MAX),
         };
         let before = setback.take();
         let problem = match ended {
@@ -239,6 +255,7 @@ mod tests {
             partition: PARTITION,
             tier: Tier { start, manifest },
             due: due.map(Offset),
+            damaged_ranges: 0,
             is_inherited,
         }]
     }

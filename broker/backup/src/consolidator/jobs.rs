@@ -14,6 +14,7 @@ use parking_lot::Mutex;
 use tokio::sync::{Semaphore, mpsc, oneshot};
 use tokio::time::Instant;
 
+use crate::proof::Proof;
 use crate::protocol::Want;
 use crate::settings::millis;
 use crate::source::partitions::Tiers;
@@ -32,6 +33,7 @@ type Waiting = (Publication, oneshot::Sender<()>);
 pub(super) struct Jobs {
     pub(super) metadata: metadata::Handle,
     pub(super) tiers: Tiers,
+    pub(super) proof: Arc<Proof>,
     reserved: Mutex<BTreeSet<LogKey>>,
     writers: Semaphore,
     tier_writers: Semaphore,
@@ -66,11 +68,16 @@ struct Published {
 }
 
 impl Jobs {
-    pub(super) fn new(metadata: metadata::Handle, tiers: Tiers) -> (Self, Publisher) {
+    pub(super) fn new(
+        metadata: metadata::Handle,
+        tiers: Tiers,
+        proof: Arc<Proof>,
+    ) -> (Self, Publisher) {
         let (publishing, waiting) = mpsc::channel(JOBS_MAX);
         let jobs = Self {
             metadata: metadata.clone(),
             tiers,
+            proof,
             reserved: Mutex::default(),
             writers: Semaphore::new(WRITERS_MAX),
             tier_writers: Semaphore::new(TIER_WRITERS_MAX),
@@ -80,10 +87,9 @@ impl Jobs {
     }
 
     /// A job keeps records on the disk, so it does not pause while that is tight.
-    fn slabs(&self, target: &Target) -> Slabs {
+    pub(super) fn pauses(&self) -> archive::Pauses {
         let roster = self.tiers.roster().clone();
-        let pauses = yielding::pauses(self.metadata.background(), move || roster.is_disk_tight());
-        target.slabs().with_pauses(pauses)
+        yielding::pauses(self.metadata.background(), move || roster.is_disk_tight())
     }
 
     /// `None` while another job works on the log.
@@ -107,6 +113,14 @@ impl Target {
 }
 
 impl Reservation<'_> {
+    async fn slabs(&self, target: &Target) -> Result<Slabs, Error> {
+        self.jobs.proof.ensure().await?;
+        Ok(target
+            .slabs()
+            .of_log(self.log)
+            .with_pauses(self.jobs.pauses()))
+    }
+
     /// Writes and publishes slabs until they reach the wanted end, or until nothing can be done.
     pub(super) async fn advance(&self, target: &Target, want: Want) -> Result<(), Error> {
         loop {
@@ -119,7 +133,7 @@ impl Reservation<'_> {
             if before.is_some_and(|of| Some(of.object) != want.seen && of.end >= want.end) {
                 return Ok(());
             }
-            let to = self.jobs.slabs(target);
+            let to = self.slabs(target).await?;
             let written = self.write(target, want.end, published, &to).await?;
             drop(writer);
             let Some(written) = written.filter(|written| !written.slabs.is_empty()) else {
@@ -139,17 +153,33 @@ impl Reservation<'_> {
         let Published { manifest, tier } = self.published();
         let tier = tier.filter(|(_, tier)| tier.manifest.is_some());
         let (partition, tier) = tier.ok_or(Error::Changed)?;
-        let (slabs, to) = (self.slabs_of(tier).await?, self.jobs.slabs(target));
+        let (to, slabs) = (self.slabs(target).await?, self.slabs_of(tier).await?);
         let written = self.jobs.tiers.adopt((partition, tier.start), &slabs, &to);
         self.publish(written.await?, manifest, &to).await.map(drop)
     }
 
-    /// A damaged manifest is an error here, because nothing else lists the slabs.
+    /// Replaces missing or damaged objects of a tiered partition.
+    pub(super) async fn mend(&self, target: &Target) -> Result<(), Error> {
+        let _writer = self.jobs.tier_writers.acquire().await;
+        let Published { manifest, tier } = self.published();
+        let (tier, to) = (tier.ok_or(Error::Changed)?, self.slabs(target).await?);
+        match Box::pin(self.jobs.tiers.mend(tier, &to, &self.jobs.pauses())).await? {
+            Some(written) => self.publish(written, manifest, &to).await.map(drop),
+            None => Ok(()),
+        }
+    }
+
+    /// A damaged manifest is an error here, and is noted for [`Self::mend`].
     pub(super) async fn slabs_of(&self, tier: Tier) -> Result<Vec<Slab>, Error> {
-        Ok(match &tier.manifest {
-            Some(manifest) => self.jobs.tiers.stores().manifest(manifest).await?.slabs,
-            None => Vec::new(),
-        })
+        let (Some(manifest), LogKey::Partition(partition)) = (&tier.manifest, self.log) else {
+            return Ok(Vec::new());
+        };
+        let read = self.jobs.tiers.stores().manifest(manifest).await;
+        if let Err(error) = &read {
+            let remote = self.jobs.tiers.roster().remote();
+            remote.note_unreadable(partition, tier.start..tier.end(), error);
+        }
+        Ok(read?.slabs)
     }
 
     /// The log may begin or cease to be tiered meanwhile. The metadata then refuse a manifest that would lose records.

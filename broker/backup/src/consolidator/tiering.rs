@@ -3,16 +3,18 @@
 use std::time::Duration;
 
 use archive::Store;
+use broker_partition::tier::GIVING_UP;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use machine::metadata::image::Image;
-use model::TopicPartition;
 use model::archive::LogKey;
+use model::{Offset, TopicPartition};
 use parking_lot::Mutex;
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep};
 use uuid::Uuid;
 
 use super::backlog::{Backlog, Ended, Led, Work};
+use super::checking;
 use super::jobs::{JOBS_MAX, Jobs, Reservation, Target};
 use crate::protocol::Want;
 use crate::source::Error;
@@ -44,6 +46,7 @@ pub(super) async fn run(jobs: &Jobs, store: &Store, backlog: &Mutex<Backlog>) {
         tokio::select! {
             () = tiering.schedule() => {}
             () = tiering.measure() => {}
+            () = checking::run(jobs) => {}
             _ = untiered => {}
         }
         let mut backlog = backlog.lock();
@@ -70,7 +73,7 @@ impl<'a> Tiering<'a> {
             for (led, work) in ready {
                 let (running, running_max) = match work {
                     Work::Write => (&mut writes, JOBS_MAX),
-                    Work::Copy => (&mut copies, COPIES_MAX),
+                    Work::Copy | Work::Mend => (&mut copies, COPIES_MAX),
                 };
                 if running.len() < running_max
                     && let Some(reserved) = self.jobs.reserve(LogKey::Partition(led.partition))
@@ -85,6 +88,7 @@ impl<'a> Tiering<'a> {
     fn review(&self) -> Option<Uuid> {
         let (image, this) = (self.jobs.metadata.image(), self.jobs.metadata.this_broker());
         let timeline = timeline_in(&image, Some(self.store.identity()));
+        let remote = self.jobs.tiers.roster().remote();
         let led = |&partition: &TopicPartition| {
             let topic = image.topics.get(&partition.topic)?;
             let state = topic
@@ -101,6 +105,7 @@ impl<'a> Tiering<'a> {
                     .due(partition)
                     .filter(|due| *due > tier.end()),
                 is_inherited: inherits(tier, timeline),
+                damaged_ranges: remote.unreadable(partition).len(),
             })
         };
         let all = image.archive.tiers.keys().filter_map(led).collect();
@@ -133,13 +138,18 @@ impl<'a> Tiering<'a> {
         let done = match work {
             Work::Write => Box::pin(self.write(&reserved, &target, led)).await,
             Work::Copy => Box::pin(reserved.adopt(&target)).await,
+            Work::Mend => Box::pin(reserved.mend(&target)).await,
         };
         let image = self.jobs.metadata.image();
         let manifest = image.archive.tier(led.partition).and_then(|of| of.manifest);
         let ended = match done {
             Ok(()) if manifest != led.tier.manifest => Ended::Progressed,
             Ok(()) | Err(Error::Changed) => Ended::InVain,
-            Err(error) => Ended::Failed(explain(&image, led, timeline, &error)),
+            Err(error) => {
+                let replica = self.jobs.tiers.roster().get(led.partition);
+                let local_start = replica.map_or(led.tier.end(), |of| of.status().local_start);
+                Ended::Failed(explain(&image, (led, local_start), timeline, &error))
+            }
         };
         let mut backlog = self.backlog.lock();
         if backlog.end((led.partition, work), ended, Instant::now()) {
@@ -174,8 +184,13 @@ impl<'a> Tiering<'a> {
     }
 }
 
-/// One sentence with the cause and the fix.
-fn explain(image: &Image, led: Led, timeline: Uuid, error: &Error) -> String {
+/// One sentence with the cause and the fix, which gives up no record of the local log.
+fn explain(
+    image: &Image,
+    (led, local_start): (Led, Offset),
+    timeline: Uuid,
+    error: &Error,
+) -> String {
     let topic = image.topics.get(&led.partition.topic);
     let topic = topic.map_or("", |topic| &*topic.name);
     let name = format!("partition {topic}-{}", led.partition.partition);
@@ -184,14 +199,17 @@ fn explain(image: &Image, led: Led, timeline: Uuid, error: &Error) -> String {
         other => return format!("{name}: {other}"),
     };
     let (object, finding) = (damage.object().unwrap_or_default(), damage.finding());
+    if local_start <= led.tier.start {
+        return format!(
+            "{name}: the object {object} is {finding}; the leader still has the records, and uploads them again"
+        );
+    }
     let fix = match damage.timeline().filter(|of| *of != timeline) {
         Some(earlier) => format!(
             "it is from an earlier timeline, so copy the folder {earlier} from the store that has it into this one"
         ),
         None => "put it back from a copy of the store".to_owned(),
     };
-    let end = led.tier.end();
-    format!(
-        "{name}: the object {object} is {finding}; {fix}, or delete the partition's records below offset {end}"
-    )
+    let end = led.tier.end().min(local_start);
+    format!("{name}: the object {object} is {finding}; {fix}, or {GIVING_UP} {end}")
 }

@@ -1,11 +1,12 @@
 //! One controller's points in one timeline.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use archive::{Catalog, Timeline, Written};
 use machine::metadata::image::Image;
 use machine::metadata::restore::handover::{Handover, Phase, Request};
-use model::archive::PointRef;
+use model::archive::{LogKey, NamedPoint, PointRef};
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep, timeout_at};
 use uuid::Uuid;
@@ -14,6 +15,7 @@ use super::attempt::Attempt;
 use super::draft::{Author, Draft};
 use super::lateness::Lateness;
 use super::ownership::{Ownership, is_current};
+use super::verifier::Verifier;
 use super::{Controller, Halt};
 use crate::settings::Schedule;
 
@@ -31,6 +33,9 @@ pub(super) struct Writer<'a> {
     controller: &'a Controller,
     schedule: &'a Schedule,
     pub(super) timeline: Timeline,
+    pub(super) verifier: Arc<Verifier<'a>>,
+    /// The first point after the last repair.
+    repaired_from: u64,
     token: Uuid,
     /// The last point.
     catalog: Option<Catalog>,
@@ -67,7 +72,13 @@ impl<'a> Writer<'a> {
             Some(last) => Some(timeline.catalog(last.number).await?),
             None => None,
         };
+        let verifier = Arc::new(Verifier::new(controller, timeline.clone()));
+        if let Some(catalog) = &catalog {
+            verifier.note_point(catalog, None);
+        }
         let writer = Self {
+            verifier,
+            repaired_from: 0,
             controller,
             schedule,
             timeline,
@@ -104,13 +115,14 @@ impl<'a> Writer<'a> {
                     sooner
                 };
             let is_asked = |image: &Image| {
-                let mut backups = image.archive.backups.values();
                 let handover = image.restore.handover.filter(Handover::awaits_point);
-                !self.is_current(image)
-                    || backups.any(|backup| backup.asked > self.cut_index)
-                    || handover.is_some_and(|of| of.since > self.cut_index)
+                !self.is_current(image) || handover.is_some_and(|of| of.since > self.cut_index)
             };
-            drop(timeout_at(due, images.wait_for(|image| is_asked(image))).await);
+            let asked = async { drop(images.wait_for(|image| is_asked(image)).await) };
+            tokio::select! {
+                _ = timeout_at(due, asked) => {}
+                () = self.verifier.wants_point.notified() => {}
+            }
         }
     }
 
@@ -123,6 +135,7 @@ impl<'a> Writer<'a> {
             // Without this, points on top of an emptied bucket would look like a backup.
             self.timeline.summary(catalog.summary.first_needed).await?;
         }
+        self.repair().await?;
         let (began, mut pause) = (Instant::now(), RETRY.0);
         loop {
             if !self.is_current(&self.controller.backups.metadata.image()) {
@@ -147,6 +160,26 @@ impl<'a> Writer<'a> {
             sleep(pause).await;
             pause = (pause * 2).min(RETRY.1);
         }
+    }
+
+    /// Forgets what the store has lost of each log, so that the next point uploads it again. That point is a checkpoint.
+    async fn repair(&mut self) -> Result<(), Halt> {
+        let repairs = self.verifier.take_repairs();
+        let repairs = repairs.filter(|repairs| repairs.point >= self.repaired_from);
+        let Some((repairs, catalog)) = repairs.zip(self.catalog.as_mut()) else {
+            return Ok(());
+        };
+        // No broker can upload a log that is behind. Without its head, a restore would make it empty.
+        let is_live = |log: &&LogKey| !catalog.behind.iter().any(|(behind, _)| behind == *log);
+        let image = self.controller.backups.metadata.image();
+        let published = |log: &LogKey| Some((*log, image.archive.manifests.get(log)?.object));
+        let manifests = repairs.manifests.iter().filter(is_live);
+        let manifests: Vec<_> = manifests.filter_map(published).collect();
+        for log in repairs.heads.iter().filter(is_live) {
+            catalog.heads.remove(log);
+        }
+        (self.changed_heads, self.repaired_from) = (usize::MAX, catalog.summary.point.number + 1);
+        self.controller.withdraw(&manifests).await
     }
 
     async fn try_point(
@@ -192,15 +225,25 @@ impl<'a> Writer<'a> {
             changed_heads: self.changed_heads,
             is_restorable,
         };
-        let finished = draft.finish(&author);
+        let mut finished = draft.finish(&author);
+        let point = finished.point.summary.point;
+        let is_kept =
+            |named: &NamedPoint| named.point != point || self.verifier.has_cleared(named.asked);
+        finished.point.body.window.named.retain(is_kept);
         if let Written::Taken(_) = self.timeline.write(&finished.point).await? {
             return Err(Halt::Superseded);
         }
         let summary = &finished.point.summary;
         let is_checkpoint = summary.checkpoint == summary.point.number;
-        let changed = self.changed_heads + finished.point.body.heads.len();
+        let changed = self
+            .changed_heads
+            .saturating_add(finished.point.body.heads.len());
         self.changed_heads = if is_checkpoint { 0 } else { changed };
-        self.catalog = Some(Catalog::of(self.catalog.take(), finished.point));
+        let parcels = finished.point.body.parcels.iter();
+        let parcels = parcels.map(|parcel| parcel.object).collect();
+        let catalog = Catalog::of(self.catalog.take(), finished.point);
+        self.verifier.note_point(&catalog, Some(parcels));
+        self.catalog = Some(catalog);
         attempt.set_outcomes(finished.outcomes);
         self.record().await?;
         self.logged_ms = now_ms;

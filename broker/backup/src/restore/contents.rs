@@ -13,7 +13,7 @@ use serde::Serialize;
 
 use super::tiered::Tiered;
 use super::trouble::Trouble;
-use super::{Settings, view};
+use super::{Settings, starting_point, view};
 
 /// The objects that a restore of the cluster would bring back.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -43,7 +43,7 @@ impl Settings {
     pub async fn contents(&self) -> Result<Contents, String> {
         let read = async {
             let store = Store::open(&self.location)?;
-            let catalog = Arc::new(store.select(&self.selector).await?);
+            let catalog = Arc::new(starting_point::select(&store, &self.selector).await?);
             let image = image(&store, &catalog).await?;
             Ok::<_, Trouble>((catalog, image))
         };

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use archive::{At, Catalog, Selector, Store};
+use archive::{Catalog, Store};
 use machine::metadata::command::Command;
 use machine::metadata::feature::Levels;
 use machine::metadata::image::Image;
@@ -16,7 +16,7 @@ use uuid::Uuid;
 use super::participants::{self, Silence, select_brokers};
 use super::tiered::Tiered;
 use super::trouble::{Trouble, carried_out, pause};
-use super::{Restores, Settings, contents, copy, report};
+use super::{Restores, Settings, contents, copy, report, starting_point};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
@@ -31,9 +31,12 @@ pub(super) async fn run(restores: &Restores, settings: &Settings, store: &Store)
                 Ok(())
             }
         };
-        let problem = outcome.err().map(|trouble| trouble.advice());
-        (restores.0.reporter).edit(|report| report.problem.clone_from(&problem));
-        if problem.is_some() {
+        let trouble = outcome.err();
+        restores.0.reporter.edit(|report| {
+            report.problem = trouble.as_ref().map(Trouble::advice);
+            report.needs_edit = trouble.as_ref().is_some_and(Trouble::needs_edit);
+        });
+        if trouble.is_some() {
             sleep(pause(failures)).await;
             failures += 1;
         } else {
@@ -111,25 +114,17 @@ pub(super) async fn raise_level(restores: &Restores, image: &Image) -> Result<()
 }
 
 /// An earlier attempt with the same keys has chosen the point.
-async fn point(settings: &Settings, store: &Store, own: &Image) -> Result<Catalog, Trouble> {
+async fn point(
+    settings: &Settings,
+    store: &Store,
+    own: &Image,
+) -> Result<Option<Catalog>, Trouble> {
     let earlier = own.restore.cluster.as_deref();
     if let Some(Attempt { source, .. }) = earlier.filter(|of| of.keys == settings.keys()) {
         let timeline = store.timeline(source.timeline);
-        return Ok(timeline.catalog(source.point.number).await?);
+        return Ok(Some(timeline.catalog(source.point.number).await?));
     }
-    let mut selector = settings.selector.clone();
-    // A blank cluster that has served may have written points of its own to this store.
-    if let Some(blank) = &own.archive.timeline
-        && let Selector {
-            timeline: None,
-            at: At::Newest,
-        } = selector
-    {
-        let mut others = store.timelines().await?;
-        others.retain(|id| *id != blank.id);
-        selector.timeline = others.first().copied().filter(|_| others.len() == 1);
-    }
-    Ok(store.select(&selector).await?)
+    starting_point::choose(settings, store).await
 }
 
 async fn begin(
@@ -138,8 +133,10 @@ async fn begin(
     own: Arc<Image>,
     (brokers, lost): (Vec<BrokerId>, Vec<BrokerId>),
 ) -> Result<(), Trouble> {
-    let (keys, has_own_store) = (settings.keys(), settings.has_own_store);
-    let catalog = Arc::new(point(settings, store, &own).await?);
+    let (keys, has_own_store) = (settings.keys(), settings.own_store.is_some());
+    let Some(catalog) = point(settings, store, &own).await?.map(Arc::new) else {
+        return submit(restores, Request::StartEmpty.into()).await;
+    };
     let parent = contents::image(store, &catalog).await?;
     let store = store.identity().to_owned();
     let (attempt, parts) = copy::blocking(move || {

@@ -13,7 +13,7 @@ use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
 use super::report::{self, Reports};
-use super::standby::failback;
+use super::standby::{failback, former_primary};
 use super::{Refused, Restores, view};
 use crate::Backups;
 
@@ -42,7 +42,10 @@ impl Restores {
         Box::pin(async move {
             let failing_back = async {
                 if let Some(settings) = this.0.settings.as_ref().filter(|of| of.follows) {
-                    failback::run(&this, settings, &backups).await;
+                    tokio::join!(
+                        failback::run(&this, settings, &backups),
+                        former_primary::run(&this, settings)
+                    );
                 }
             };
             let both = async { tokio::join!(this.keep_door(&roster), failing_back) };

@@ -5,20 +5,21 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use api::admin::{RestoreJob, RestoreKind, RestoreSpec};
-use archive::{At, Selector, Store};
+use archive::{At, Selector, Store, Summary};
 use machine::metadata::command::Refusal;
 use machine::metadata::image::Image;
 use machine::metadata::owner::{Kind, Owned, Owner};
 use machine::metadata::restore::job::{self, Job, Order, State, Step};
 use machine::metadata::restore::plan::plan;
 use model::TopicId;
-use model::archive::LogKey;
+use model::archive::{LogKey, PointRef};
 use uuid::Uuid;
 
 use super::report::{self, Reports};
 use super::tiered::Tiered;
 use super::trouble::{Refused, Trouble};
-use super::{Restores, contents, offsets, view};
+use super::{Restores, contents, offsets, search, view};
+use crate::controller::is_excluded;
 
 /// Shorter than the timeout of the admin client.
 const PLAN_TIMEOUT: Duration = Duration::from_secs(20);
@@ -119,15 +120,20 @@ impl Restores {
             _ => Refused::Invalid(trouble.to_string()),
         };
         let selector = selector(&self.0.metadata.image(), &order)?;
-        let catalog = store.select(&selector).await;
-        let catalog = Arc::new(catalog.map_err(|error| refused(error.into()))?);
+        let catalog = match store.select(&selector).await {
+            Ok(catalog) => Arc::new(catalog),
+            Err(error) => {
+                return Err(with_other_timeline(refused(error.into()), store, &selector).await);
+            }
+        };
         let parent = contents::image(store, &catalog).await.map_err(refused)?;
         let stream_topic =
             broker_queue::stream::own_topic_name(&order.object.vhost, &order.new_name);
         let new_topic = (TopicId(Uuid::new_v4()), stream_topic.as_str());
         let mut planned = match plan(&parent, &self.0.metadata.image(), &order, new_topic) {
             Err(Refusal::NotFound(_)) => {
-                return Err(missing(&order, catalog.summary.point.time_ms));
+                let last = search::last_point_with(store, catalog.summary.timeline, &order.object);
+                return Err(missing(&order, catalog.summary.point.time_ms, last.await));
             }
             planned => planned?,
         };
@@ -138,6 +144,12 @@ impl Restores {
             _ => Tiered::default(),
         };
         let local_bytes = tiered.local_bytes(&catalog, logs.iter().copied());
+        let bytes = local_bytes.saturating_add(tiered.stored_bytes(logs.iter().copied()));
+        if let State::LayingOut(topic) = &planned.state
+            && bytes == 0
+        {
+            self.check_included(&parent, topic.from)?;
+        }
         if let (State::LayingOut(topic), Some(original)) = (&planned.state, &mut planned.original) {
             match offsets::read(store, (&catalog, &parent), topic).await {
                 Ok(offsets) => original.groups = offsets::count_groups(&offsets),
@@ -153,7 +165,7 @@ impl Restores {
         Ok(Job {
             source: contents::source(&catalog, |log| logs.contains(&log)),
             owner: parent.owners.get(&order.object).map(|of| Owner::clone(of)),
-            bytes: local_bytes.saturating_add(tiered.stored_bytes(logs.iter().copied())),
+            bytes,
             left_out: planned.left_out,
             state: planned.state,
             started_ms: 0,
@@ -163,6 +175,37 @@ impl Restores {
             order,
         })
     }
+
+    fn check_included(&self, parent: &Image, topic: TopicId) -> Result<(), Refused> {
+        let schedule = (self.0.backups.get()).and_then(|of| of.settings.schedule.as_ref());
+        match parent.topics.get(&topic).zip(schedule) {
+            Some((topic, schedule)) if is_excluded(topic, schedule) => {
+                Err(Refused::Invalid(format!(
+                    "the point has no records of topic '{}', because millrace.backup.exclude leaves it out; give a time from before its exclusion, or create an empty topic",
+                    topic.name
+                )))
+            }
+            _ => Ok(()),
+        }
+    }
+}
+
+async fn with_other_timeline(refused: Refused, store: &Store, selector: &Selector) -> Refused {
+    let (Refused::Invalid(text), At::Time(time_ms)) = (&refused, &selector.at) else {
+        return refused;
+    };
+    let other = search::timeline_at(store, selector.timeline, *time_ms).await;
+    let Some(Summary {
+        timeline,
+        cluster_id,
+        ..
+    }) = other.map(|of| of.summary)
+    else {
+        return refused;
+    };
+    Refused::Invalid(format!(
+        "{text}; timeline {timeline} of cluster '{cluster_id}' has that time, so name it to restore from there"
+    ))
 }
 
 /// A log that is behind and has no head would come back empty.
@@ -225,14 +268,21 @@ fn selector(image: &Image, order: &Order) -> Result<Selector, Refused> {
     Ok(Selector { timeline, at })
 }
 
-fn missing(order: &Order, time_ms: i64) -> Refused {
+fn missing(order: &Order, time_ms: i64, last: Option<PointRef>) -> Refused {
     let Owned { kind, vhost, name } = &order.object;
     let object = match kind {
         Kind::Queue => format!("queue '{name}' in vhost '{vhost}'"),
         _ => format!("topic '{name}'"),
     };
+    let advice = match last {
+        Some(last) => format!(
+            "give the time {}, which is the last point that has it",
+            view::time(last.time_ms)
+        ),
+        None => "check the name, or give a time at which it existed".to_owned(),
+    };
     Refused::NotFound(format!(
-        "the point of {} has no {object}; give a time at which it existed",
+        "the point of {} has no {object}; {advice}",
         view::time(time_ms)
     ))
 }

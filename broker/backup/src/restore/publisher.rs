@@ -66,7 +66,9 @@ impl Worker {
                     broker_epoch: filling.broker_epoch,
                 }
             }
-            Err(Trouble::Damage(reason) | Trouble::Disk(reason)) => Step::Fail { reason },
+            Err(Trouble::Keys(reason) | Trouble::Damage(reason) | Trouble::Disk(reason)) => {
+                Step::Fail { reason }
+            }
         };
         // The caller drops this future when the step has had its effect.
         loop {

@@ -35,6 +35,9 @@ pub(super) struct Report {
     pub(super) keys: Option<String>,
     /// The reason for which it cannot prepare that restore.
     pub(super) problem: Option<String>,
+    /// Only other keys end that problem.
+    #[serde(default)]
+    pub(super) needs_edit: bool,
     /// The store of keys that this broker ignores, because the cluster had data before them.
     pub(super) ignored: Option<String>,
     /// The broker has no store, so it carries out no job.
@@ -49,6 +52,8 @@ pub(super) struct Report {
     pub(super) follows: Option<String>,
     /// The reason for which the controller does not fail the cluster back.
     pub(super) failback: Option<String>,
+    /// The controller's warning that the primary still runs after a fail-over.
+    pub(super) former_primary: Option<String>,
     /// The handover for which this broker has sent its clients away.
     pub(super) rests: Option<u64>,
 }

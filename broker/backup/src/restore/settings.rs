@@ -15,7 +15,7 @@ const BROKERS: &str = "millrace.restore.brokers";
 const ABSENCE: &str = "millrace.restore.absence.ms";
 const FOLLOW: &str = "millrace.restore.follow";
 const DISCARD: &str = "millrace.restore.discard";
-const OWN_STORE: &str = "millrace.object.store.url";
+const OWN_STORE: &str = "millrace.object.store.";
 
 const ABSENCE_MS: u64 = 300_000;
 
@@ -31,7 +31,7 @@ pub struct Settings {
     /// It waits this long for a registered broker that no longer answers.
     pub(super) patience: Duration,
     /// Tiered records stay in the store only if the cluster has one of its own.
-    pub(super) has_own_store: bool,
+    pub(super) own_store: Option<Location>,
     /// The cluster is a standby.
     pub(super) follows: bool,
     /// A failback may drop data that no point has.
@@ -63,11 +63,14 @@ impl Settings {
             value: given(key).unwrap_or_default().to_owned(),
             reason: reason.to_owned(),
         };
-        let location = Location::read(settings, PREFIX).map_err(|invalid| Problem::Value {
-            key: invalid.key,
-            value: invalid.value,
-            reason: invalid.reason,
-        })?;
+        let store = |prefix| {
+            Location::read(settings, prefix).map_err(|invalid| Problem::Value {
+                key: invalid.key,
+                value: invalid.value,
+                reason: invalid.reason,
+            })
+        };
+        let location = store(PREFIX)?;
         let flag = |key: &str| match given(key).map(str::to_ascii_lowercase).as_deref() {
             Some("true") => Ok(true),
             None | Some("false") => Ok(false),
@@ -115,7 +118,7 @@ impl Settings {
             patience: Duration::from_millis(
                 broker_config::Settings(settings).count(ABSENCE, ABSENCE_MS)?,
             ),
-            has_own_store: given(OWN_STORE).is_some(),
+            own_store: store(OWN_STORE)?,
             follows,
             discards,
         }))
@@ -127,6 +130,13 @@ impl Settings {
 
     pub(super) fn store(&self) -> String {
         self.location.identity()
+    }
+
+    /// Whether the keys ask for the newest point of the cluster's own store. They then also start the cluster on its first day.
+    pub(super) fn recovers_itself(&self) -> bool {
+        let own = self.own_store.as_ref().map(Location::identity);
+        let Selector { timeline, at } = &self.selector;
+        own == Some(self.store()) && timeline.is_none() && *at == At::Newest && !self.follows
     }
 
     /// All brokers must agree on this text. The metadata keep it, so its form must not change.
@@ -143,7 +153,7 @@ impl Settings {
             .timeline
             .map(|id| format!(" of timeline {id}"));
         let (store, timeline) = (self.store(), timeline.unwrap_or_default());
-        let own = match self.has_own_store {
+        let own = match self.own_store.is_some() {
             true => ", with millrace.object.store.url",
             false => "",
         };

@@ -10,6 +10,7 @@ mod director;
 pub(super) mod failback;
 mod fetch;
 mod follower;
+pub(super) mod former_primary;
 mod holdings;
 mod intake;
 mod lookout;

@@ -17,6 +17,9 @@ pub(super) enum Trouble {
     /// The same step may succeed later.
     #[error("{0}")]
     Passing(String),
+    /// The keys select no point, or one that the cluster must not start from.
+    #[error("{0}")]
+    Keys(String),
     /// The point has a missing or damaged object.
     #[error("{0}")]
     Damage(String),
@@ -42,6 +45,7 @@ impl From<archive::Error> for Trouble {
     fn from(error: archive::Error) -> Self {
         match error.is_damage() {
             true => Self::Damage(error.to_string()),
+            false if error.is_misfit() => Self::Keys(error.to_string()),
             false => Self::Passing(error.to_string()),
         }
     }
@@ -73,10 +77,14 @@ impl From<Obstacle> for Trouble {
 }
 
 impl Trouble {
+    pub(super) fn needs_edit(&self) -> bool {
+        matches!(self, Self::Keys(_))
+    }
+
     /// The message, with the fix for a restore of the cluster.
     pub(super) fn advice(&self) -> String {
         match self {
-            Self::Passing(text) => text.clone(),
+            Self::Passing(text) | Self::Keys(text) => text.clone(),
             Self::Disk(text) => format!("{text}, or start further brokers"),
             Self::Damage(text) => format!(
                 "{text}; for another point, set millrace.restore.time and restart the brokers"

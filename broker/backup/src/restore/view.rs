@@ -9,11 +9,12 @@ use machine::metadata::owner::Kind;
 use machine::metadata::restore::Source;
 use machine::metadata::restore::cluster::{Attempt, Phase};
 use machine::metadata::restore::job::{Job, State};
+use machine::metadata::restore::original::{EXPIRES, OVERFLOW};
 use model::BrokerId;
 use uuid::Uuid;
 
 use super::participants::{self, absence, disagreement, loss, select_brokers};
-use super::report::{Progress, Reports};
+use super::report::{Progress, Report, Reports};
 use super::{Settings, jobs, standby};
 
 const NOT_RESTORED: &str = "clients do not see the data of the backup; to restore them, empty the data directories of all brokers and start all of them with the millrace.restore keys, or else remove the keys";
@@ -49,6 +50,14 @@ pub(super) fn cluster(
     }
     let mut shown = restore(image, settings, reports);
     standby::view::note_take_over(&mut shown, image);
+    let former_primary = || reports.values().find_map(|of| of.former_primary.clone());
+    shown.problem = shown.problem.or_else(former_primary);
+    if let Some(archive::At::Time(asked_ms)) = settings.map(|settings| &settings.selector.at)
+        && let Some(point) = &shown.point
+        && let Some(warning) = crate::distance_warning(*asked_ms, point.time_ms)
+    {
+        shown.message += &format!("; {warning}");
+    }
     let fails_back = settings.is_some_and(|of| standby::failback::is_asked(image, of));
     if fails_back && shown.phase != RestorePhase::Preparing {
         shown.problem = reports.values().find_map(|report| report.failback.clone());
@@ -75,6 +84,10 @@ fn restore(image: &Image, settings: Option<&Settings>, reports: &Reports) -> Clu
             RestorePhase::None,
             "the cluster was not restored".to_owned(),
         ),
+        Some(store) if settings.is_some_and(|of| has_started_empty(image, of)) => (
+            RestorePhase::Finished,
+            format!("the cluster started empty, because {store} had no data to restore"),
+        ),
         Some(store) if image.is_blank() => (
             RestorePhase::Preparing,
             format!("preparing the restore from {store}"),
@@ -90,11 +103,15 @@ fn restore(image: &Image, settings: Option<&Settings>, reports: &Reports) -> Clu
             waiting.or_else(|| preparing_problem(reports))
         }
         RestorePhase::Ignored => Some(NOT_RESTORED.to_owned()),
+        RestorePhase::Finished => None,
         _ => (reports.iter().find(|(_, report)| report.keys.is_some())).map(|(id, _)| keyless(*id)),
     };
+    let needs_edit = |of: &Report| of.needs_edit && of.problem.is_some() && of.problem == problem;
     ClusterRestore {
+        id: None,
         phase,
         message,
+        needs_edit: reports.values().any(needs_edit),
         problem,
         store,
         point: None,
@@ -102,6 +119,11 @@ fn restore(image: &Image, settings: Option<&Settings>, reports: &Reports) -> Clu
         bytes_total: 0,
         lag_seconds: None,
     }
+}
+
+/// Other keys than those of its first day are ignored, as in any cluster with data.
+pub(super) fn has_started_empty(image: &Image, settings: &Settings) -> bool {
+    image.restore.has_started_empty && settings.recovers_itself()
 }
 
 pub(super) fn keyless(keyed: BrokerId) -> String {
@@ -125,6 +147,8 @@ fn preparing_problem(reports: &Reports) -> Option<String> {
 fn attempted(attempt: &Attempt, settings: Option<&Settings>, reports: &Reports) -> ClusterRestore {
     let (time, total) = (time(attempt.source.point.time_ms), attempt.bytes);
     let mut shown = ClusterRestore {
+        id: Some(attempt.id.to_string()),
+        needs_edit: false,
         phase: RestorePhase::Finished,
         message: format!("the cluster was restored to {time}"),
         problem: None,
@@ -238,6 +262,21 @@ pub(super) fn job(
     shown
 }
 
+fn left_out(job: &Job) -> Vec<String> {
+    let guarded = [
+        (
+            OVERFLOW,
+            "publishes are refused until the queue is within its length limit",
+        ),
+        (EXPIRES, "until the queue has a consumer or is empty"),
+    ];
+    let guarded = guarded.iter().filter_map(|(name, effect)| {
+        let is_guarded = job.guard.as_ref()?.overrides.contains_key(*name);
+        is_guarded.then(|| format!("{name} ({effect})"))
+    });
+    job.left_out.iter().cloned().chain(guarded).collect()
+}
+
 pub(super) fn planned(id: &str, job: &Job) -> RestoreJob {
     let (order, is_queue) = (&job.order, job.order.object.kind == Kind::Queue);
     RestoreJob {
@@ -264,7 +303,8 @@ pub(super) fn planned(id: &str, job: &Job) -> RestoreJob {
             uid: owner.uid,
             created: owner.created,
         }),
-        left_out: job.left_out.clone(),
+        left_out: left_out(job),
+        groups: (job.original.as_ref().map(|of| of.groups)).filter(|count| *count > 0),
         bytes_done: 0,
         bytes_total: job.bytes,
         messages: None,

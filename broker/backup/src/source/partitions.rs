@@ -6,6 +6,7 @@
 
 mod chunks;
 mod layout;
+mod mending;
 mod pace;
 mod resume;
 mod slabs;

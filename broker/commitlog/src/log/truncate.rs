@@ -207,6 +207,7 @@ impl Log {
         let shared = self.shared();
         let mut synced = shared.lock_synced();
         synced.generation += 1;
+        synced.has_durable_name |= synced.upto > Offset(0);
         synced.upto = synced.upto.min(offset);
         if synced.indexed > offset {
             let path = shared.dir.join(files::INDEX_POINT);

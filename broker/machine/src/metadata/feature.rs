@@ -32,6 +32,7 @@
 //! From it on, shards count the records that a feed skips, jobs store their positions, and share groups store their stopped keys and their deletion.
 //! Level 11 also has the mandates of fed queues and of jobs ([`super::security::Mandate`]).
 //! Level 11 also restores an object under its old name as the [`super::restore::original`].
+//! Level 11 also lets a cluster with the keys of a restore start empty.
 //! From level 11 on, compaction also purges tombstones and markers while a replica is outside the ISR.
 //!
 //! A new cluster is at the newest level from its first broker on, as Kafka formats them.

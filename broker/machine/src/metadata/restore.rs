@@ -1,10 +1,11 @@
 //! The metadata of restores: that of the whole cluster, and the jobs that restore one topic or one queue.
 //!
-//! Restored objects enter the image only when their logs are on the disks. Every request needs level 10.
+//! Restored objects enter the image only when their logs are on the disks. Every request needs level 10 at least.
 
 pub mod cluster;
 pub mod handover;
 pub mod job;
+pub mod original;
 pub mod places;
 pub mod plan;
 pub mod standby;
@@ -14,6 +15,7 @@ mod transplant;
 use std::sync::Arc;
 
 use imbl::{OrdMap, OrdSet, Vector};
+use model::TopicId;
 use model::archive::PointRef;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -31,6 +33,9 @@ pub const LEVEL: Level = Level(10);
 pub struct Restore {
     /// It stays for the life of the cluster, so the same keys never restore twice.
     pub cluster: Option<Arc<cluster::Attempt>>,
+    /// The keys asked for the newest point of the cluster's own store, and that had none.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub has_started_empty: bool,
     /// Set until a standby opens. `cluster` is then its attempt to start.
     pub standby: Option<Arc<standby::Standby>>,
     pub taken_over: Option<standby::TakeOver>,
@@ -65,9 +70,24 @@ pub enum Request {
     Handover(handover::Request),
 }
 
+impl Request {
+    pub(super) fn level(&self) -> Level {
+        match self {
+            Self::Cluster(cluster::Request::StartEmpty) => cluster::START_EMPTY_LEVEL,
+            Self::Job { step, .. } => match step {
+                job::Step::Start(job) if job.original.is_some() => original::LEVEL,
+                job::Step::Reinstate { .. } | job::Step::Release => original::LEVEL,
+                _ => LEVEL,
+            },
+            _ => LEVEL,
+        }
+    }
+}
+
 impl Restore {
     pub fn is_unused(&self) -> bool {
         self.cluster.is_none()
+            && !self.has_started_empty
             && self.standby.is_none()
             && self.handover.is_none()
             && self.revision_base == 0
@@ -85,6 +105,14 @@ impl Restore {
 }
 
 impl Image {
+    /// The topics that jobs are about to create, and in which groups may have offsets already. Their names are free.
+    pub fn awaited_topics(&self) -> impl Iterator<Item = (&str, TopicId)> {
+        let jobs = self.restore.jobs.values();
+        let topics = jobs.filter_map(|job| job.original.as_ref().and(job.new_topic()));
+        let topics = topics.map(|topic| (topic.name.as_str(), topic.id));
+        topics.filter(|(name, _)| !self.topic_names.contains_key(*name))
+    }
+
     /// Whether retention, TTLs and every other expiry wait for `millrace restore finish`.
     pub fn is_restore_held(&self) -> bool {
         self.restore.phase() == Some(cluster::Phase::Held)

@@ -52,6 +52,8 @@ pub enum Need {
     HeldRestore,
     /// A replica outside the ISR is copying them. It would have to start over.
     CopyingReplica,
+    /// A running replica outside the ISR lacks them. It cannot copy from the object store, so it would start over again and again.
+    CatchingUp,
     /// A replica is outside the ISR. It copies the whole log again if it has missed a tombstone or a marker.
     AbsentReplica,
 }
@@ -100,7 +102,7 @@ impl Need {
             Self::FailedRecord => [EXHAUSTED, GoesOn, EXHAUSTED, GoesOn, GoesOn],
             Self::FedQueue => [TIGHT, GoesOn, GoesOn, GoesOn, GoesOn],
             Self::Backup => [TIGHT, GoesOn, TIGHT, GoesOn, GoesOn],
-            Self::Upload => [GoesOn, TIGHT, GoesOn, GoesOn, GoesOn],
+            Self::Upload | Self::CatchingUp => [GoesOn, TIGHT, GoesOn, GoesOn, GoesOn],
             Self::OnlyCopy => [GoesOn, Stops, GoesOn, GoesOn, GoesOn],
             Self::HeldRestore => [Stops, GoesOn, GoesOn, Stops, GoesOn],
             Self::CopyingReplica => [GoesOn, GoesOn, GoesOn, EXHAUSTED, GoesOn],

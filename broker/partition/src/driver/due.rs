@@ -3,7 +3,7 @@
 
 use std::time::{Duration, Instant};
 
-use super::{Driver, news::Round};
+use super::{Driver, news::Round, overlap};
 use crate::threads;
 
 /// Milliseconds after which high watermarks that moved are written down.
@@ -51,10 +51,12 @@ impl Driver {
             self.has_kept = self.context.keeps_for_backup();
             self.sweep_at_ms = now_ms.saturating_add(self.context.config.sweep_ms);
             let mut round = Round::default();
-            for hosted in self.hosted.values_mut() {
-                self.mailbox.count_step();
+            overlap::at_once_if_slow(&self.mailbox, self.hosted.values_mut(), |hosted| {
                 hosted.note_cut(self.cut);
                 hosted.sweep(now_ms, None);
+            });
+            for hosted in self.hosted.values_mut() {
+                self.mailbox.count_step();
                 hosted.scrub(now_ms);
                 round.gather(hosted);
             }

@@ -224,6 +224,7 @@ impl Hosted {
             self.compacting.stop();
         }
         let (used, effects) = self.local.fetched(epoch, answer, now_ms);
+        self.show_leader_start();
         if truncates {
             self.shared.pins.truncated(self.local.log().end_offset());
         }
@@ -273,6 +274,8 @@ impl Hosted {
     }
 
     pub(super) fn tick(&mut self, now_ms: i64) {
+        self.local
+            .disk_answered(self.context.syncers.answered_until_ms(now_ms));
         let effects = self.local.tick(now_ms, has_room);
         self.act(effects);
     }

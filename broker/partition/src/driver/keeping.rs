@@ -48,6 +48,10 @@ impl Hosted {
                 Need::FedQueue,
                 self.shared.feeds.lock().first_read(clock::wall_ms()),
             )
+            .with(
+                Need::CatchingUp,
+                (self.local.machine()).catching_up_from(self.context.clock.now_ms()),
+            )
             .with(Need::Upload, self.shared.pins.first_read())
             .with(
                 Need::TieredDelayedRecord,

@@ -39,6 +39,11 @@ pub(crate) enum Job {
         partition: TopicPartition,
         tier: Option<Tier>,
     },
+    /// See [`crate::Handle::pass_check`].
+    Checked {
+        partition: TopicPartition,
+        end: Offset,
+    },
     /// See [`replica::Local::inherit`].
     Inherit {
         partition: TopicPartition,
@@ -173,7 +178,7 @@ pub(crate) struct Mailbox(Arc<Queue>);
 struct Queue {
     state: Mutex<State>,
     filled: Condvar,
-    /// Pieces of work that the driver has begun.
+    /// Pieces of work that the driver has begun. Each sync that ends begins another one.
     steps: AtomicU64,
     /// See [`Mailbox::announce_stop`].
     is_stopping: AtomicBool,
@@ -191,20 +196,29 @@ struct State {
 
 impl Mailbox {
     pub(crate) fn send(&self, job: Job) {
+        self.send_all([job]);
+    }
+
+    /// The driver takes these jobs in one turn.
+    pub(crate) fn send_all(&self, jobs: impl IntoIterator<Item = Job>) {
         let mut state = self.0.state.lock();
         if state.closed {
             drop(state);
-            drop(job);
+            drop(jobs);
             return;
         }
-        state.jobs.push_back(job);
         // The driver looks again before it sleeps: only the first job has to wake it.
-        let first = state.jobs.len() == 1;
+        let first = state.jobs.is_empty();
+        state.jobs.extend(jobs);
         // It is not to wake for a lock that is taken.
         drop(state);
         if first {
             self.0.filled.notify_one();
         }
+    }
+
+    pub(crate) fn is(&self, other: &Self) -> bool {
+        Arc::ptr_eq(&self.0, &other.0)
     }
 
     /// [`Job::Stop`] follows. The driver learns of it before it has come to that job.
@@ -232,6 +246,12 @@ impl Mailbox {
 
     pub(super) fn count_step(&self) {
         self.0.steps.fetch_add(1, Ordering::Relaxed);
+    }
+
+    /// Counts a step after each sync of the calling thread.
+    pub(super) fn count_syncs(&self) {
+        let mailbox = self.clone();
+        durable::observe_syncs(move || mailbox.count_step());
     }
 
     /// The number of the driver's present piece of work; `None` while it has none.

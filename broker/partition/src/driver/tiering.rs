@@ -9,7 +9,7 @@ use std::sync::atomic::Ordering;
 use commitlog::{Error, Retention};
 use machine::metadata::archive::LEVEL;
 use machine::metadata::tier::{PRODUCERS_LEVEL, Tier};
-use machine::replica::needs::Cleaning;
+use machine::replica::needs::{Cleaning, Need};
 use model::{Offset, TopicPartition};
 use replica::{Effect, NotDeleted, Refill};
 
@@ -42,6 +42,8 @@ pub(super) struct Uploads {
     since_ms: Option<i64>,
     /// The end of the segments that local retention wants to delete.
     expired: Offset,
+    /// The end of the records that were just read back from the store. One deletion uses it up.
+    checked: Option<Offset>,
 }
 
 impl Driver {
@@ -51,6 +53,13 @@ impl Driver {
             None => self.tiers.remove(&partition),
         };
         self.with(partition, |hosted| hosted.set_tier(tier));
+        self.maintain_tier(partition, now_ms);
+    }
+
+    pub(super) fn pass_check(&mut self, partition: TopicPartition, end: Offset, now_ms: i64) {
+        self.with(partition, |hosted| {
+            hosted.uploads.checked = hosted.local.tier().map(|_| end);
+        });
         self.maintain_tier(partition, now_ms);
     }
 
@@ -87,7 +96,20 @@ impl Hosted {
             self.compacting.stop();
         }
         self.shared.tier.store(tier.map(Arc::new));
+        let has_ended = tier.is_none() && self.local.tier().is_some();
         self.local.set_tier(tier);
+        if self.context.remote.has_store() {
+            self.local.await_checks();
+        }
+        if has_ended {
+            self.show_leader_start();
+            self.report();
+        }
+    }
+
+    pub(super) fn show_leader_start(&self) {
+        let start = self.local.awaited_start().unwrap_or_default();
+        self.shared.pins.checks.set_leader_start(start);
     }
 
     /// Whether the partition is tiered or about to be. Its start then moves only through the metadata.
@@ -222,7 +244,7 @@ impl Hosted {
             (false, true) => settings.local_retention(),
             (false, false) => Retention::default(),
         };
-        let mut outcome = self.local.offload(local, &self.needs(), wall_ms);
+        let mut outcome = self.delete_checked(local, is_tight, wall_ms);
         if is_tight {
             let removed = self.local.log_mut().remove_retired(i64::MAX);
             outcome = outcome.and(removed);
@@ -233,6 +255,27 @@ impl Hosted {
         };
         self.shared.upload_due.store(due.0, Ordering::Relaxed);
         outcome
+    }
+
+    /// Deletes the records that were just checked in the store, and asks for a check of the other expired ones.
+    fn delete_checked(
+        &mut self,
+        local: Retention,
+        is_tight: bool,
+        wall_ms: i64,
+    ) -> Result<(), Error> {
+        let (needs, start) = (self.needs(), self.local.log().start_offset());
+        let checked = self.uploads.checked.take().unwrap_or(start);
+        let followed = self.local.follow_start(checked);
+        let deleted = (self.local).offload(local, &needs.with(Need::OnlyCopy, checked), wall_ms);
+        self.show_leader_start();
+        let limit = needs.limit(Cleaning::LocalRetention);
+        let expired = match is_tight || self.local.machine().is_leading() {
+            true => self.local.log().start_after(local, wall_ms, limit)?,
+            false => start,
+        };
+        self.shared.pins.checks.set_expired_end(expired);
+        followed.and(deleted)
     }
 
     /// See [`crate::Handle::upload_due`]. A follower closes its segments by the same rule, but uploads nothing.

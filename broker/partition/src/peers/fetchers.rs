@@ -14,9 +14,9 @@ use futures::{
     future::{BoxFuture, join_all},
     stream::FuturesOrdered,
 };
-use model::{BrokerId, Epoch, TopicPartition};
+use model::{BrokerId, TopicPartition};
 use parking_lot::Mutex;
-use replica::{Answer, Standing};
+use replica::Standing;
 use tokio::{
     runtime,
     sync::{mpsc, oneshot},
@@ -28,7 +28,10 @@ use super::{
     frame::{Request, Response},
     throttle::{self, Bounds},
 };
-use crate::{driver::Job, handle::Shared};
+use crate::{
+    driver::{Job, Mailbox},
+    handle::Shared,
+};
 
 /// Requests under way to one leader: one that waits for news and one that brings them.
 const REQUESTS_MAX: usize = 2;
@@ -301,6 +304,8 @@ impl Fetcher {
             }
         };
         let mut written = Vec::with_capacity(partitions.len());
+        // A driver overlaps the syncs of the jobs that it gets together.
+        let mut by_driver: Vec<(&Mailbox, Vec<Job>)> = Vec::new();
         for (partition, epoch, answer) in partitions {
             let Some(replica) = self.following.get(&partition) else {
                 continue;
@@ -308,7 +313,25 @@ impl Fetcher {
             if let Some(throttle) = self.throttle(replica) {
                 throttle.count(&answer, answer.size_bytes());
             }
-            written.push(apply(partition, replica, epoch, answer));
+            let (done, used) = oneshot::channel();
+            let job = Job::Fetched {
+                partition,
+                epoch,
+                answer,
+                done,
+            };
+            match by_driver
+                .iter_mut()
+                .find(|(driver, _)| driver.is(&replica.mailbox))
+            {
+                Some((_, jobs)) => jobs.push(job),
+                None => by_driver.push((&replica.mailbox, vec![job])),
+            }
+            // Dropped when the replica was closed meanwhile: nothing to fail.
+            written.push(async move { (partition, used.await.unwrap_or(true)) });
+        }
+        for (driver, jobs) in by_driver {
+            driver.send_all(jobs);
         }
         for (partition, used) in join_all(written).await {
             if !self.following.contains_key(&partition) {
@@ -324,30 +347,16 @@ impl Fetcher {
     }
 }
 
-async fn apply(
-    partition: TopicPartition,
-    replica: &Arc<Shared>,
-    epoch: Epoch,
-    answer: Answer,
-) -> (TopicPartition, bool) {
-    let (done, used) = oneshot::channel();
-    replica.mailbox.send(Job::Fetched {
-        partition,
-        epoch,
-        answer,
-        done,
-    });
-    // Dropped when the replica was closed meanwhile: nothing to fail.
-    (partition, used.await.unwrap_or(true))
-}
-
 fn standing(replica: &Arc<Shared>) -> Standing {
     let (epoch, partition_epoch) = {
         let now = replica.snapshot.read();
         (now.leader_epoch, now.partition_epoch)
     };
     let synced_only = replica.settings.load().synced_only();
+    // The leader would tell its start again and again to a follower that waits for a check of the store.
+    let start = replica.reader.start_offset();
     Standing {
+        start: Some(start.max(replica.pins.checks.leader_start())),
         partition_epoch: Some(partition_epoch),
         is_read: replica.nearby.is_read(),
         ..Standing::of(&replica.reader, epoch, synced_only)

@@ -52,6 +52,20 @@ async fn cluster() -> Cluster {
     cluster
 }
 
+/// Passes the replica's checks of the store until it has deleted its records below `end`.
+async fn pass_checks(replica: &Handle, end: i64) {
+    let passing = async {
+        while replica.status().local_start < Offset(end) {
+            if let Some(check) = replica.due_check() {
+                replica.pass_check(check.offsets.end);
+            }
+            tokio::time::sleep(Duration::from_millis(5)).await;
+        }
+    };
+    let limit = Duration::from_secs(60);
+    tokio::time::timeout(limit, passing).await.unwrap();
+}
+
 impl Cluster {
     async fn until_tiered(&self, partition: TopicPartition, is_tiered: bool) {
         let mut images = self.metadata.watch();
@@ -99,8 +113,7 @@ impl Cluster {
         assert_eq!(self.handle(1, partition).status().local_start, Offset(0));
         self.publish_up_to(partition, 3).await;
         for broker in [1, 2] {
-            self.until(broker, partition, |now| now.local_start == Offset(3))
-                .await;
+            pass_checks(&self.handle(broker, partition), 3).await;
         }
         partition
     }
@@ -125,6 +138,37 @@ async fn clients_see_the_start_of_the_tier_and_a_deletion_moves_it_in_the_metada
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn each_replica_keeps_its_records_until_its_own_check_has_passed() {
+    let cluster = cluster().await;
+    let configs = [ENABLE, FOR_EVER, ("local.retention.ms", "1")];
+    let partition = cluster.topic(&[1, 2], &configs).await;
+    put(&cluster.handle(1, partition), "a").await;
+    cluster.publish_up_to(partition, 1).await;
+    for (broker, has_content) in [(1, true), (2, false)] {
+        let replica = cluster.handle(broker, partition);
+        let asked = async {
+            while replica.due_check().is_none() {
+                tokio::time::sleep(Duration::from_millis(5)).await;
+            }
+        };
+        let limit = Duration::from_secs(60);
+        tokio::time::timeout(limit, asked).await.unwrap();
+        // A release runs a sweep, and the driver answers in order.
+        replica.release_retention(Offset(0));
+        replica.producers().await;
+        let offsets = Offset(0)..Offset(1);
+        assert_eq!(
+            replica.due_check(),
+            Some(tier::Check {
+                offsets,
+                has_content
+            })
+        );
+        pass_checks(&replica, 1).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_slab_is_due_when_local_retention_waits_for_it() {
     let cluster = cluster().await;
     let configs = [ENABLE, FOR_EVER, ("local.retention.bytes", "0")];
@@ -132,9 +176,7 @@ async fn a_slab_is_due_when_local_retention_waits_for_it() {
     let leader = cluster.handle(1, partition);
     put(&leader, "a").await;
     cluster.publish_up_to(partition, 1).await;
-    cluster
-        .until(1, partition, |now| now.local_start == Offset(1))
-        .await;
+    pass_checks(&leader, 1).await;
 
     put(&leader, "b").await;
     // A release runs a sweep, and the driver answers in order.

@@ -9,6 +9,8 @@ use model::{Offset, TopicPartition};
 
 /// Further ranges are noted by a later read, once there is room.
 const RANGES_MAX: usize = 1024;
+/// The words with which a message advises giving records up.
+pub const GIVING_UP: &str = "delete the records before offset";
 
 /// A failed read.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -17,6 +19,8 @@ pub(super) struct Failure {
     pub(super) why: String,
     /// The offsets that another try would not bring. `None` if only a request has failed.
     lost: Option<Range<Offset>>,
+    /// Names the missing or damaged object.
+    finding: Option<String>,
 }
 
 /// One range of unreadable records.
@@ -25,6 +29,7 @@ pub(super) struct Damage {
     pub(super) partition: TopicPartition,
     pub(super) offsets: Range<Offset>,
     pub(super) why: String,
+    finding: Option<String>,
     /// The producers that last wrote below this offset are lost with the range.
     pub(super) lost_producers: Option<Offset>,
 }
@@ -35,7 +40,11 @@ pub(super) struct Damages(BTreeMap<(TopicPartition, Offset), Damage>);
 
 impl Failure {
     pub(super) fn passing(why: String) -> Self {
-        Self { why, lost: None }
+        Self {
+            why,
+            lost: None,
+            finding: None,
+        }
     }
 
     /// Says why the records from `from` to `end` cannot be read, and how to get past them.
@@ -43,12 +52,20 @@ impl Failure {
         let Some(object) = error.object() else {
             return Self::passing(error.to_string());
         };
-        let why = format!(
-            "the object {object} is {}: put it back from a copy of the store, or delete the records before offset {end}",
-            error.finding()
-        );
-        let lost = Some(Offset(from)..Offset(end));
-        Self { why, lost }
+        let finding = format!("the object {object} is {}", error.finding());
+        Self {
+            why: with_advice(&finding, Offset(end)),
+            lost: Some(Offset(from)..Offset(end)),
+            finding: Some(finding),
+        }
+    }
+
+    /// The failure of a replica that has the records from `local_start` on, which the advice must not give up.
+    pub(super) fn below(mut self, local_start: Offset) -> Self {
+        if let Some((finding, lost)) = self.finding.as_ref().zip(self.lost.as_ref()) {
+            self.why = with_advice(finding, lost.end.min(local_start));
+        }
+        self
     }
 
     pub(super) fn hole(offsets: Range<Offset>) -> Self {
@@ -56,12 +73,42 @@ impl Failure {
         let why = format!(
             "the offsets {from} to {last} are neither in the object store nor on this broker: delete the records before offset {end}"
         );
-        let lost = Some(offsets);
-        Self { why, lost }
+        Self {
+            why,
+            lost: Some(offsets),
+            finding: None,
+        }
     }
 
     pub(super) fn is_damage(&self) -> bool {
         self.lost.is_some()
+    }
+}
+
+fn with_advice(finding: &str, end: Offset) -> String {
+    format!("{finding}: put it back from a copy of the store, or {GIVING_UP} {end}")
+}
+
+impl Damage {
+    /// The cause and the fix, on a replica that has the records from `local_start` on. `leader_start` is 0 on the leader.
+    pub(super) fn advice(
+        &self,
+        start: Offset,
+        local_start: Offset,
+        leader_start: Offset,
+    ) -> String {
+        let Some(finding) = &self.finding else {
+            return self.why.clone();
+        };
+        if local_start.max(start) < self.offsets.end.min(leader_start) {
+            format!(
+                "{finding}: a follower still has records from offset {local_start} on, and uploads them again once it is the leader"
+            )
+        } else if local_start <= self.offsets.start.max(start) {
+            format!("{finding}: the leader still has the records, and uploads them again")
+        } else {
+            with_advice(finding, self.offsets.end.min(local_start))
+        }
     }
 }
 
@@ -76,6 +123,7 @@ impl Damages {
                 partition,
                 offsets,
                 why: failure.why.clone(),
+                finding: failure.finding.clone(),
                 lost_producers: self.0.get(&key).and_then(|known| known.lost_producers),
             };
             self.0.insert(key, damage);
@@ -100,6 +148,18 @@ impl Damages {
 
     pub(super) fn forget(&mut self, damage: &Damage) {
         self.0.remove(&(damage.partition, damage.offsets.end));
+    }
+
+    pub(super) fn forget_ending(&mut self, partition: TopicPartition, end: Offset) {
+        self.0.remove(&(partition, end));
+    }
+
+    /// The ranges of one partition in order, without its holes.
+    pub(super) fn of(&self, partition: TopicPartition) -> Vec<Range<Offset>> {
+        let keys = (partition, Offset(i64::MIN))..=(partition, Offset(i64::MAX));
+        let damages = self.0.range(keys).map(|(_, damage)| damage);
+        let of_objects = damages.filter(|damage| damage.finding.is_some());
+        of_objects.map(|damage| damage.offsets.clone()).collect()
     }
 
     /// Forgets the ranges whose records are deleted, and returns the first of the others. One with lost producers comes first.
@@ -153,6 +213,25 @@ mod tests {
             (Some(0), None),
         ] {
             assert_eq!(end_of_first(&mut damages, start), expected, "{start:?}");
+        }
+    }
+
+    #[test]
+    fn the_advice_gives_up_no_record_that_the_replica_has() {
+        let mut damages = Damages::default();
+        let error = Error::damaged(&"slab", "short");
+        damages.note(PARTITION, &Failure::of(&error, 10, 20));
+        let damage = damages.0.values().next().unwrap();
+        for (start, local_start, leader_start, expected) in [
+            (0, 30, 0, "before offset 20"),
+            (0, 15, 0, "before offset 15"),
+            (0, 10, 0, "uploads them again"),
+            (15, 15, 0, "uploads them again"),
+            (0, 15, 15, "before offset 15"),
+            (0, 15, 30, "once it is the leader"),
+        ] {
+            let advice = damage.advice(Offset(start), Offset(local_start), Offset(leader_start));
+            assert!(advice.ends_with(expected), "{advice}");
         }
     }
 

@@ -51,7 +51,7 @@ impl Remote {
         let asked = self.demands.lock().ask(wanted, Instant::now());
         match asked {
             Asked::Failed(why) => return Err(ReadError::Store(why)),
-            Asked::New => self.spawn(self.clone().meet(wanted, stored.manifest, wake)),
+            Asked::New => self.spawn(self.clone().meet(wanted, stored.clone(), wake)),
             Asked::Pending => {}
         }
         Err(ReadError::Loading)
@@ -123,8 +123,8 @@ impl Remote {
     }
 
     /// Loads a block for as long as a reader asks for it.
-    async fn meet(self: Arc<Self>, wanted: Wanted, manifest: ManifestRef, wake: impl Fn()) {
-        let mut loading = std::pin::pin!(self.load_at(wanted, &manifest));
+    async fn meet(self: Arc<Self>, wanted: Wanted, stored: Stored, wake: impl Fn()) {
+        let mut loading = std::pin::pin!(self.load_at(wanted, &stored.manifest));
         let failure = loop {
             tokio::select! {
                 loaded = &mut loading => break loaded.err(),
@@ -134,6 +134,7 @@ impl Remote {
                 break None;
             }
         };
+        let failure = failure.map(|failure| failure.below(stored.offsets.end));
         let failure = failure.map(|failure| self.report(wanted.0, failure));
         self.demands.lock().ended(wanted, failure, Instant::now());
         self.keep_swept();

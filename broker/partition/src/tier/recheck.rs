@@ -1,7 +1,9 @@
 //! Reports the damage that readers have met, and reads it again to learn when it is mended.
 
+use std::ops::Range;
 use std::sync::Arc;
 
+use archive::Error;
 use machine::metadata::image::Image;
 use machine::metadata::tier::Tier;
 use model::archive::ManifestRef;
@@ -9,13 +11,62 @@ use model::{Offset, TopicPartition};
 
 use super::Remote;
 use super::damage::Failure;
+use crate::{Handle, Roster};
+
+impl Roster {
+    /// As [`Remote::damage`], with a fix that keeps the records of this broker's replica.
+    pub fn damage(&self, image: &Image) -> Option<String> {
+        self.remote()
+            .describe(image, |partition| self.get(partition))
+    }
+}
 
 impl Remote {
-    /// The first tiered records that this broker cannot read, with the cause and the fix. An outage does not count.
+    /// The first tiered records that this broker cannot read, with the cause. An outage does not count.
     pub fn damage(&self, image: &Image) -> Option<String> {
+        self.describe(image, |_| None)
+    }
+
+    /// Keeps a failed read of these offsets for the status and for the uploader, unless only a request has failed.
+    pub fn note_unreadable(
+        &self,
+        partition: TopicPartition,
+        offsets: Range<Offset>,
+        error: &Error,
+    ) {
+        let failure = Failure::of(error, offsets.start.0, offsets.end.0);
+        self.damages.lock().note(partition, &failure);
+    }
+
+    /// The noted ranges of a partition whose objects are missing or damaged, in order.
+    pub fn unreadable(&self, partition: TopicPartition) -> Vec<Range<Offset>> {
+        self.damages.lock().of(partition)
+    }
+
+    /// The range with this end can be read again.
+    pub fn forget_unreadable(&self, partition: TopicPartition, end: Offset) {
+        self.damages.lock().forget_ending(partition, end);
+    }
+
+    fn describe(
+        &self,
+        image: &Image,
+        replica: impl Fn(TopicPartition) -> Option<Handle>,
+    ) -> Option<String> {
         let damage = self.damages.lock().first(|of| image.archive.tier(of))?;
         let topic = &image.topics.get(&damage.partition.topic)?.name;
-        let (number, why) = (damage.partition.partition, damage.why);
+        let (number, start) = (
+            damage.partition.partition,
+            image.archive.tier(damage.partition)?.start,
+        );
+        let why = match replica(damage.partition) {
+            Some(Handle(of)) => damage.advice(
+                start,
+                of.reader.start_offset(),
+                of.pins.checks.leader_start(),
+            ),
+            None => damage.why.clone(),
+        };
         let loss = damage.lost_producers.map_or_else(String::new, |below| {
             format!("; a new replica does not know the producers that last wrote before offset {below}, and stores their retries twice")
         });

@@ -15,7 +15,7 @@ const READ_BYTES: usize = 4 << 20;
 
 /// The boundary between two batches of a slab.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Cursor {
+pub struct Cursor {
     object: ObjectName,
     at: u64,
     /// The end of the batch before.
@@ -23,7 +23,7 @@ pub(super) struct Cursor {
 }
 
 impl Cursor {
-    pub(super) fn start_of(slab: &Slab) -> Self {
+    pub fn start_of(slab: &Slab) -> Self {
         Self {
             object: slab.object,
             at: 0,
@@ -56,7 +56,10 @@ impl Cursor {
 
 impl Remote {
     /// The batches behind `cursor`, which moves past them. `None` at the slab's end.
-    pub(super) async fn salvage(
+    ///
+    /// # Errors
+    /// A request has failed, or the batches are missing or damaged.
+    pub async fn salvage(
         self: &Arc<Self>,
         slab: &Slab,
         cursor: &mut Cursor,

@@ -144,7 +144,12 @@ impl Remote {
     async fn manifest_of(self: &Arc<Self>, stored: &Stored) -> Result<Arc<Manifest>, ReadError> {
         let manifest = self.manifest(&stored.manifest).await;
         let (from, end) = (stored.offsets.start.0, stored.manifest.end);
-        manifest.map_err(|error| self.failure(stored.log, Failure::of(&error, from, end)))
+        manifest.map_err(|error| {
+            self.failure(
+                stored.log,
+                Failure::of(&error, from, end).below(stored.offsets.end),
+            )
+        })
     }
 
     async fn contents_of(
@@ -153,7 +158,12 @@ impl Remote {
         slab: &Slab,
     ) -> Result<Arc<Contents>, ReadError> {
         let contents = self.contents(slab).await;
-        contents.map_err(|error| self.failure(stored.log, Failure::of(&error, slab.from, slab.to)))
+        contents.map_err(|error| {
+            self.failure(
+                stored.log,
+                Failure::of(&error, slab.from, slab.to).below(stored.offsets.end),
+            )
+        })
     }
 }
 

@@ -5,12 +5,11 @@ use std::sync::Arc;
 
 use archive::{Error, Slab};
 use machine::replica::producers::Producers;
-use model::batch::txn::Marker;
+use model::batch::txn::{Aborted, Marker};
 use model::batch::{self, Batch};
 use model::{Offset, TopicPartition};
 
 use super::Remote;
-use super::damage::Failure;
 use super::footer::{Extra, Waits};
 use super::salvage::Cursor;
 use crate::backup::Excerpt;
@@ -29,8 +28,8 @@ pub struct Summary {
 }
 
 impl Summary {
-    /// `batches` are the next ones of the log.
-    pub fn observe(&mut self, batches: &[Batch]) {
+    /// `batches` are the next ones of the log. Returns the aborts among them.
+    pub fn observe(&mut self, batches: &[Batch]) -> Vec<Aborted> {
         for batch in batches {
             self.waits.observe(batch);
             match Marker::of(batch) {
@@ -40,7 +39,8 @@ impl Summary {
         }
         let transactions = self.producers.transactions_mut();
         transactions.settle(Offset(i64::MAX));
-        transactions.take_aborts();
+        let aborts = transactions.take_aborts().into_iter();
+        aborts.map(|abort| abort.aborted).collect()
     }
 
     /// Begins again behind unreadable records, which may have changed any producer. No replica deletes a waiting record,
@@ -146,8 +146,7 @@ impl Remote {
 
     /// Keeps a slab's damage for the status.
     pub(super) fn note_damage(&self, partition: TopicPartition, slab: &Slab, error: &Error) {
-        let failure = Failure::of(error, slab.from, slab.to);
-        self.damages.lock().note(partition, &failure);
+        self.note_unreadable(partition, Offset(slab.from)..Offset(slab.to), error);
     }
 
     async fn replay(

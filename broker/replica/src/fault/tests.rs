@@ -199,6 +199,17 @@ fn replica_whose_sync_stalls_gives_way_and_is_back_only_if_that_ends_well() {
 }
 
 #[test]
+fn the_time_limit_judges_one_call_to_the_disk() {
+    let directory = tempfile::tempdir().unwrap();
+    let (mut local, _task) = syncing(directory.path(), &[1, 2, 3]);
+    local.disk_answered(8_000);
+    assert!(!resigns(&mut local, 10_100));
+    assert_eq!(local.next_deadline(), Some(18_000));
+    local.disk_answered(8_000);
+    assert!(resigns(&mut local, 18_000));
+}
+
+#[test]
 fn replica_that_is_needed_goes_on_though_its_sync_stalls() {
     let directory = tempfile::tempdir().unwrap();
     let (mut local, _task) = syncing(directory.path(), &[1, 2]);

@@ -1,6 +1,7 @@
 //! `millrace restore`.
 
 mod cluster;
+mod expiry;
 mod job;
 mod standby;
 
@@ -11,7 +12,7 @@ use clap::Subcommand;
 use serde::Serialize;
 
 use super::Target;
-use crate::output::{Consent, Format, counted, data, done, note, section};
+use crate::output::{Consent, Format, Loss, counted, data, done, note, section};
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
@@ -43,7 +44,7 @@ enum Verb {
     /// Show what a new cluster would restore from a store, and the settings for it
     Cluster(cluster::Args),
     /// End the hold of a restored cluster, so that retention and TTLs apply again
-    Finish,
+    Finish(Consent),
     /// Start a standby at the final point of its primary, which must have handed over
     Promote,
     /// Start a standby at the newest point that it can read; later writes of the primary are lost
@@ -122,16 +123,40 @@ pub(crate) async fn run(Args { target, verb }: Args) -> Result<()> {
         }
         Verb::Cancel { id } => job::report(format, &target.admin()?.cancel_restore(&id).await?),
         Verb::Cluster(args) => args.run(format).await,
-        Verb::Finish => finish(&target.admin()?, format).await,
+        Verb::Finish(consent) => finish(&target.admin()?, format, consent).await,
         Verb::Promote => standby::promote(&target.admin()?, format).await,
         Verb::FailOver(consent) => standby::fail_over(&target.admin()?, format, consent).await,
         Verb::HandOver(args) => args.run(&target.admin()?, format).await,
     }
 }
 
-async fn finish(admin: &Admin, format: Format) -> Result<()> {
-    let cluster = admin.finish_restore().await?;
-    let sentence = format!("nothing is held any more: {}", cluster.message);
+async fn finish(admin: &Admin, format: Format, consent: Consent) -> Result<()> {
+    let before = admin.cluster_restore().await?;
+    let is_held = before.phase == RestorePhase::Held;
+    let loss = async {
+        let lost = Box::pin(expiry::describe(admin)).await?;
+        Ok(Loss::new(
+            "end the hold, so that retention and TTLs apply again",
+            lost,
+        ))
+    };
+    if is_held && !consent.on_terminal(format, loss).await? {
+        return Ok(());
+    }
+    let cluster = match consent.dry_run {
+        true => before,
+        false => admin.finish_restore().await?,
+    };
+    let sentence = match is_held {
+        true => format!(
+            "the restore is finished, and retention and TTLs apply again: {}",
+            cluster.message
+        ),
+        false => format!(
+            "nothing is held, so nothing was changed: {}",
+            cluster.message
+        ),
+    };
     done(format, &cluster, &sentence)?;
     let source = SourceUse::of(admin, &cluster).await?;
     if let Some(source) = source.filter(|of| !of.is_self_contained) {

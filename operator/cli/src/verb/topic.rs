@@ -13,6 +13,7 @@ use api::admin::{Put, Topic, TopicSpec};
 use clap::Subcommand;
 use operator_migrate::export::Kind;
 
+pub(super) use self::description::effective_configs;
 use super::{Target, export, key_value};
 use crate::output::{Consent, Format, Table, known, show};
 

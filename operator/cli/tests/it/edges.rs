@@ -83,6 +83,7 @@ const ARROWS: [(&str, &[&str]); 57] = [
         "broker-recovery",
         &[
             "api",
+            "archive",
             "broker-metadata",
             "broker-peer",
             "broker-raft",

@@ -16,7 +16,7 @@ use super::super::director::{fence, raise_level, submit};
 use super::super::participants::{self, Silence, select_brokers};
 use super::super::report::{self, Reports};
 use super::super::trouble::Trouble;
-use super::super::{Restores, Settings};
+use super::super::{Restores, Settings, starting_point};
 use super::course::{self, Course, StoreView};
 use super::lookout::{self, Lookout};
 
@@ -42,6 +42,7 @@ struct Looks {
     last: Option<(Purpose, Result<Source, Trouble>)>,
     /// The start of the running poll of the store.
     began: Option<Instant>,
+    remark: Option<String>,
 }
 
 /// The facts that one controller keeps between its steps.
@@ -81,7 +82,8 @@ impl Director<'_> {
             if let Some(standby) = self.standby(&image) {
                 let purpose = purpose(standby);
                 lookout.take_if(|(lineage, _)| *lineage != purpose.0);
-                let new = || (purpose.0, Lookout::new(self.store.clone(), standby));
+                let own = image.archive.timeline.as_ref().map(|timeline| timeline.id);
+                let new = || (purpose.0, Lookout::new(self.store.clone(), standby, own));
                 let (_, lookout) = lookout.get_or_insert_with(new);
                 self.looks.lock().began = Some(Instant::now());
                 let seen = lookout.look(last != Some(purpose)).await;
@@ -89,6 +91,7 @@ impl Director<'_> {
                 *self.looks.lock() = Looks {
                     last: Some((purpose, seen)),
                     began: None,
+                    remark: lookout.remark(),
                 };
             }
             let known = self.standby(&image).map(purpose);
@@ -102,9 +105,11 @@ impl Director<'_> {
         loop {
             let failure = self.step(&mut memory).await.err();
             let pause = failure.as_ref().map_or(POLL_INTERVAL, |_| RETRY_INTERVAL);
+            let needs_edit = failure.as_ref().is_some_and(Trouble::needs_edit);
             let problem = failure.map(|of| of.to_string());
             let problem = problem.or_else(|| self.store_problem());
-            (self.restores.0.reporter).edit(|report| report.problem = problem);
+            (self.restores.0.reporter)
+                .edit(|report| (report.problem, report.needs_edit) = (problem, needs_edit));
             sleep(pause).await;
         }
     }
@@ -170,6 +175,9 @@ impl Director<'_> {
             ring: places::ring(image, &brokers),
         };
         let timeline = following.primary.timeline;
+        if image.restore.standby.is_none() {
+            starting_point::check_primary(settings, self.store, timeline).await?;
+        }
         submit(restores, Request::Follow(Box::new(following)).into()).await?;
         tracing::info!(%timeline, "the cluster is a standby");
         Ok(())
@@ -198,7 +206,8 @@ impl Director<'_> {
             return Some(failure.unwrap_or_else(slow));
         }
         let (_, seen) = looks.last.as_ref()?;
-        seen.as_ref().err().map(Trouble::to_string)
+        let failure = seen.as_ref().err().map(Trouble::to_string);
+        failure.or_else(|| looks.remark.clone())
     }
 }
 

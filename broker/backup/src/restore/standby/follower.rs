@@ -199,7 +199,7 @@ impl Follower<'_> {
             let fetch = Fetch {
                 holdings: &self.holdings,
                 store: self.store,
-                has_own_store: self.settings.has_own_store,
+                has_own_store: self.settings.own_store.is_some(),
                 lineage: standby.primary.lineage,
                 step,
                 catalog,

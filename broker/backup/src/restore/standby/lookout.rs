@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use archive::{At, Catalog, Overview, Selector, Store};
+use archive::{At, Catalog, Overview, Selector, Store, Summary};
 use machine::metadata::image::Image;
 use machine::metadata::restore::Source;
 use machine::metadata::restore::standby::{Primary, Standby};
@@ -12,13 +12,15 @@ use tokio::time::Instant;
 use uuid::Uuid;
 
 use super::super::trouble::Trouble;
-use super::super::{Settings, contents};
+use super::super::{Settings, contents, view};
 use super::follower;
 
 /// Without a new point for this long, the store is listed.
 const LIST_INTERVAL: Duration = Duration::from_secs(5);
 /// So many points are asked for by their numbers, before a listing is cheaper.
 const PROBES_MAX: u64 = 4;
+/// A refusal names at most so many timelines.
+const NAMED_MAX: usize = 10;
 
 pub(super) struct Lookout {
     store: Store,
@@ -33,6 +35,8 @@ pub(super) struct Lookout {
     due: Instant,
     /// Timelines that do not continue this one.
     dismissed: BTreeSet<Uuid>,
+    /// The timeline of another cluster, which began after the primary's newest point.
+    stranger: Option<Summary>,
 }
 
 /// The primary that the settings select. `own` may have written points while it was blank.
@@ -49,13 +53,20 @@ pub(super) async fn choose(
     let blank = own.archive.timeline.as_ref().map(|timeline| timeline.id);
     let mut all = store.overviews(named).await?;
     all.retain(|of| of.window.newest.is_some() && Some(of.summary.timeline) != blank);
-    let clusters: BTreeSet<&str> = all.iter().map(|of| &*of.summary.cluster_id).collect();
-    let newest = all.last().filter(|_| clusters.len() == 1);
+    let newest = only_primary(store.identity(), &all)?;
     let selector = Selector {
         timeline: newest.map(|of| of.summary.timeline).or(named),
         at: At::Newest,
     };
-    let catalog = Arc::new(store.select(&selector).await?);
+    // The primary may be created beside its standby, so an empty store is no mistake.
+    let selected = store
+        .select(&selector)
+        .await
+        .map_err(|error| match error.is_misfit() {
+            true => Trouble::Passing(error.to_string()),
+            false => error.into(),
+        });
+    let catalog = Arc::new(selected?);
     let timeline = catalog.summary.timeline;
     if Some(timeline) == blank {
         let text = "the store has only points of this cluster; check millrace.restore.url";
@@ -63,6 +74,41 @@ pub(super) async fn choose(
     }
     let image = contents::image(store, &catalog).await?;
     Ok(primary(store, named, (timeline, &image)))
+}
+
+/// The last of `all`, unless another timeline may be from another cluster. Unrelated clusters can share an id, and then their times overlap.
+fn only_primary<'a>(store: &str, all: &'a [Overview]) -> Result<Option<&'a Overview>, Trouble> {
+    let Some((last, others)) = all.split_last() else {
+        return Ok(None);
+    };
+    let is_earlier = |of: &Overview| {
+        of.summary.cluster_id == last.summary.cluster_id
+            && of.summary.point.time_ms < began_ms(last)
+    };
+    if others.iter().all(is_earlier) {
+        return Ok(Some(last));
+    }
+    let describe = |of: &Overview| {
+        let (from, to) = (
+            view::time(began_ms(of)),
+            view::time(of.summary.point.time_ms),
+        );
+        let Summary {
+            timeline,
+            cluster_id,
+            ..
+        } = &of.summary;
+        format!("{from} to {to} in timeline {timeline} of cluster '{cluster_id}'")
+    };
+    let windows: Vec<String> = all.iter().rev().take(NAMED_MAX).map(describe).collect();
+    Err(Trouble::Keys(format!(
+        "several timelines of the object store {store} fit, with the windows {}: name the timeline to follow",
+        windows.join(", ")
+    )))
+}
+
+fn began_ms(of: &Overview) -> i64 {
+    of.window.oldest.unwrap_or(of.summary.point).time_ms
 }
 
 pub(super) fn primary(
@@ -90,7 +136,8 @@ pub(super) async fn newest_image(store: &Store, of: &Overview) -> Result<Option<
 }
 
 impl Lookout {
-    pub(super) fn new(store: Store, standby: &Standby) -> Self {
+    /// `own` is the timeline that the standby wrote while it was blank.
+    pub(super) fn new(store: Store, standby: &Standby, own: Option<Uuid>) -> Self {
         let newest = standby.newest().map(|step| step.source.clone());
         Self {
             store,
@@ -100,8 +147,21 @@ impl Lookout {
             known: newest.as_ref().map_or(0, |of| of.point.number),
             newest,
             due: Instant::now(),
-            dismissed: BTreeSet::new(),
+            dismissed: own.into_iter().collect(),
+            stranger: None,
         }
+    }
+
+    /// A likely reason for which no new point comes.
+    pub(super) fn remark(&self) -> Option<String> {
+        let Summary {
+            timeline,
+            cluster_id,
+            ..
+        } = self.stranger.as_ref()?;
+        Some(format!(
+            "another cluster, '{cluster_id}', has written timeline {timeline} to the store since the primary's last point; the standby keeps the primary's data, so fail over to serve them, or name that timeline to drop them and follow it"
+        ))
     }
 
     /// A `thorough` look also lists the store.
@@ -147,7 +207,7 @@ impl Lookout {
             let newest = follower::catalog(&self.store, Some(last), (self.timeline, newest.number));
             self.newest = Some(contents::source(&*newest.await?, |_| true));
         }
-        self.known = number;
+        (self.known, self.stranger) = (number, None);
         Ok(())
     }
 
@@ -161,15 +221,9 @@ impl Lookout {
             let Some(overview) = self.store.timeline(id).overview().await? else {
                 continue;
             };
-            let began_ms = overview
-                .window
-                .oldest
-                .unwrap_or(overview.summary.point)
-                .time_ms;
+            let is_later = Some(began_ms(&overview)) > ended_ms;
             let cluster = self.newest.as_ref().map(|newest| &newest.cluster_id);
-            if Some(began_ms) > ended_ms
-                && cluster.is_none_or(|of| *of == overview.summary.cluster_id)
-            {
+            if is_later && cluster.is_none_or(|of| *of == overview.summary.cluster_id) {
                 let Some(image) = newest_image(&self.store, &overview).await? else {
                     continue;
                 };
@@ -178,7 +232,53 @@ impl Lookout {
                 }
             }
             self.dismissed.insert(id);
+            if is_later && ended_ms.is_some() {
+                self.stranger = Some(overview.summary);
+            }
         }
         Ok(None)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use model::archive::{PointRef, Window};
+
+    use super::*;
+
+    fn overview((cluster, from_ms, to_ms): (&str, i64, i64)) -> Overview {
+        let point = |time_ms| PointRef { number: 1, time_ms };
+        Overview {
+            summary: Summary {
+                timeline: Uuid::new_v4(),
+                cluster_id: cluster.to_owned(),
+                point: point(to_ms),
+                writer: Uuid::nil(),
+                level: 10,
+                checkpoint: 1,
+                first_needed: 1,
+                incomplete: 0,
+                behind: 0,
+            },
+            window: Window {
+                oldest: Some(point(from_ms)),
+                ..Window::default()
+            },
+            damage: Vec::new(),
+        }
+    }
+
+    #[test]
+    fn only_a_timeline_that_follows_all_others_of_its_cluster_is_chosen() {
+        for (earlier, is_chosen) in [
+            (("a", 0, 4), true),
+            (("a", 0, 6), false),
+            (("a", 6, 7), false),
+            (("b", 0, 4), false),
+        ] {
+            let all = [earlier, ("a", 5, 9)].map(overview);
+            let chosen = only_primary("s3://a", &all).ok().flatten();
+            assert_eq!(chosen, all.last().filter(|_| is_chosen), "{earlier:?}");
+        }
     }
 }

@@ -33,7 +33,7 @@ pub(super) async fn stage(
         return Ok(());
     };
     let inputs = (Arc::clone(own), step.clone(), brokers.clone());
-    let has_own_store = settings.has_own_store;
+    let has_own_store = settings.own_store.is_some();
     let parts = holdings.work(move |of| parts(of, inputs, has_own_store));
     let parts = parts.await?;
     restores.0.reporter.edit(|report| {

@@ -45,6 +45,8 @@ pub(in crate::restore) fn standby(
     let step = standby.applied.as_ref().or(standby.next.as_ref());
     let of_clock = || crate::clock::disagreement(step?.source.point.time_ms, now_ms);
     ClusterRestore {
+        id: None,
+        needs_edit: false,
         phase,
         message,
         problem: problem(standby, settings, reports).or_else(of_clock),
@@ -59,6 +61,11 @@ pub(in crate::restore) fn standby(
 fn following(store: &str, applied: &Step, lag: f64) -> String {
     let at = time(applied.source.point.time_ms);
     let mut text = format!("the cluster is a standby of {store}, at {at}, {lag:.1} s behind");
+    let source = &applied.source;
+    text += &format!(
+        "; it follows cluster '{}' in timeline {}",
+        source.cluster_id, source.timeline
+    );
     if applied.is_final {
         text += "; the primary has handed over, so `millrace restore promote` loses nothing";
     }

@@ -16,7 +16,7 @@ use super::resume::History;
 use crate::source::{Error, SLAB_BYTES};
 
 /// A block is read with one request. One batch may make it larger.
-const BLOCK_BYTES: usize = 4 << 20;
+pub(super) const BLOCK_BYTES: usize = 4 << 20;
 /// Blocks that a copy reads at once.
 const BLOCKS_AHEAD: usize = 3;
 
@@ -195,6 +195,7 @@ pub(super) async fn copy(
         writer.put(chunk).await?;
     }
     Ok(Slab {
+        to: slab.to,
         waits_from: slab.waits_from,
         ..writer.finish(slab.epoch, footer.extra).await?
     })

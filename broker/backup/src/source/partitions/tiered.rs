@@ -1,7 +1,7 @@
 //! The next manifest of a tiered partition.
 //!
 //! Its slabs may be the only copy of their records. So a manifest grows at its end, and loses only slabs below the log's
-//! start. A slab is replaced by nothing but its own copy.
+//! start. A slab is replaced by nothing but the same records.
 
 use archive::{Slab, Slabs};
 use broker_partition::Roster;
@@ -44,6 +44,25 @@ impl Tiers {
         &self.stores
     }
 
+    pub(super) fn pace(&self) -> &Pace {
+        &self.pace
+    }
+
+    /// A job on the log that this broker leads.
+    pub(super) fn job<'a>(
+        &'a self,
+        partition: TopicPartition,
+        to: &'a Slabs,
+    ) -> Result<Job<'a>, Error> {
+        Ok(Job {
+            log: self.log(partition)?,
+            to,
+            stores: &self.stores,
+            pace: Some(&self.pace),
+            producers_expire_ms: self.roster.producers_expire_ms(),
+        })
+    }
+
     /// The end up to which the leader wants slabs now.
     pub(crate) fn due(&self, partition: TopicPartition) -> Option<Offset> {
         self.roster.get(partition)?.upload_due()
@@ -64,18 +83,11 @@ impl Tiers {
         wanted: Offset,
         to: &Slabs,
     ) -> Result<Option<Consolidated>, Error> {
-        let log = self.log(partition)?;
-        let leader_epoch = Some(log.noted().leader_epoch);
+        let job = self.job(partition, to)?;
+        let leader_epoch = Some(job.log.noted().leader_epoch);
         let mut slabs = retained(before, start).to_vec();
         let end = slabs.last().map_or(start, |last| Offset(last.to));
         if end < wanted {
-            let job = Job {
-                log,
-                to,
-                stores: &self.stores,
-                pace: Some(&self.pace),
-                producers_expire_ms: self.roster.producers_expire_ms(),
-            };
             let next = self.next(job, (partition, &slabs), end).await?;
             slabs.extend(next);
         }
@@ -150,7 +162,12 @@ impl Tiers {
             };
             match slabs::copy(&self.stores, slab, to, &self.pace).await {
                 Ok(copy) => (*slab, bytes, copied) = (copy, bytes + copy.bytes, copied + 1),
-                Err(error) if error.is_damage() => damage = damage.or(Some(error)),
+                Err(error) if error.is_damage() => {
+                    let (remote, offsets) =
+                        (self.roster.remote(), Offset(slab.from)..Offset(slab.to));
+                    remote.note_unreadable(partition, offsets, &error);
+                    damage = damage.or(Some(error));
+                }
                 Err(error) => return Err(error.into()),
             }
         }
@@ -169,7 +186,7 @@ impl Tiers {
 }
 
 /// The slabs that a log with this start needs. The slab before a hole stays, so that a manifest never begins too late.
-fn retained(slabs: &[Slab], start: Offset) -> &[Slab] {
+pub(super) fn retained(slabs: &[Slab], start: Offset) -> &[Slab] {
     let begun = slabs.partition_point(|slab| slab.from <= start.0);
     let has_records = slabs.last().is_some_and(|last| last.to > start.0);
     let kept = slabs.get(begun.saturating_sub(1)..).filter(|_| has_records);

@@ -14,10 +14,14 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::super::command::{Command, Refusal};
+use super::super::feature::Level;
 use super::super::image::Image;
 use super::super::rebalance::{self, Rebalance};
 use super::super::security::Security;
 use super::Source;
+
+/// The level of [`Request::StartEmpty`].
+pub const START_EMPTY_LEVEL: Level = Level(11);
 
 /// The text that one command carries.
 pub const PART_BYTES: usize = 64 << 10;
@@ -62,6 +66,8 @@ pub enum Request {
     },
     /// Ends the hold.
     Finish,
+    /// Lets a blank cluster serve although it has the keys of a restore.
+    StartEmpty,
 }
 
 impl From<Request> for Command {
@@ -192,7 +198,21 @@ pub(super) fn carry_out(image: &mut Image, request: Request, now_ms: i64) -> Res
             check_open(image)?;
             set_phase(image, Phase::Finished);
         }
+        Request::StartEmpty => start_empty(image)?,
     }
+    Ok(())
+}
+
+fn start_empty(image: &mut Image) -> Result<(), Refusal> {
+    if image.is_restoring() {
+        return Err(Refusal::InUse(
+            "the store has no data, and the brokers hold a part of another restore; correct the URL, or empty all data directories".to_owned(),
+        ));
+    }
+    if !image.is_blank() {
+        return Err(outdated());
+    }
+    image.restore.has_started_empty = true;
     Ok(())
 }
 

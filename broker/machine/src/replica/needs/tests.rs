@@ -10,7 +10,7 @@ const ALL: [Cleaning; CLEANINGS] = [
 
 /// One word for each cleaning, with one letter for enough room, a tight disk and an exhausted one.
 /// `S` stops at the need, `D` is delayed, and `-` goes on.
-const TABLE: [(Need, &str); 14] = [
+const TABLE: [(Need, &str); 15] = [
     (Need::NotYetVisible, "SSS SSS SSS SSS SSS"),
     (Need::OpenTransaction, "--- --- SSS --- ---"),
     (Need::DelayedRecord, "SSS SSS SSS SSS SSS"),
@@ -24,6 +24,7 @@ const TABLE: [(Need, &str); 14] = [
     (Need::Tiered, "--- --- SSS --- ---"),
     (Need::HeldRestore, "SSS --- --- SSS ---"),
     (Need::CopyingReplica, "--- --- --- SS- ---"),
+    (Need::CatchingUp, "--- S-- --- --- ---"),
     (Need::AbsentReplica, "--- --- --- D-- ---"),
 ];
 

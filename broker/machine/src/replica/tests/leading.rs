@@ -336,6 +336,18 @@ fn lost(r: &mut Replica, unheard: &[i32], now_ms: i64) -> Vec<Effect> {
 }
 
 #[test]
+fn only_a_follower_that_is_heard_and_has_moved_lately_is_catching_up() {
+    let mut r = leader(1, &[1]);
+    append(&mut r, &[10], 9, 0);
+    r.position_of(BrokerId(2), at(3), 0);
+    r.position_of(BrokerId(3), at(5), 60_000);
+    assert_eq!(r.catching_up_from(60_000), Some(Offset(3)));
+    assert_eq!(r.catching_up_from(120_000), Some(Offset(5)));
+    lost(&mut r, &[3], 120_000);
+    assert_eq!(r.catching_up_from(120_000), None);
+}
+
+#[test]
 fn follower_whose_connection_is_lost_leaves_with_the_first_record_it_lacks() {
     let mut r = leader(2, &[1, 2, 3]);
     for follower in [2, 3] {

@@ -93,8 +93,7 @@ async fn committed_versions_in_the_store_count_on_this_leader_and_the_next() {
     assert_eq!(write(&first, "b", 9).await, Outcome::Stored);
     cluster.store_all(partition, |_| {}).await;
     for broker in [1, 2] {
-        let is_offloaded = |now: &Status| now.local_start == Offset(4);
-        cluster.until(broker, partition, is_offloaded).await;
+        pass_checks(&cluster.handle(broker, partition), 4).await;
     }
     assert_eq!(settled(&first, "b", 3).await, Outcome::Stale);
 
@@ -116,8 +115,9 @@ async fn an_unreadable_slab_holds_back_only_the_keys_that_the_local_log_lacks() 
     assert_eq!(write(&first, "old", 9).await, Outcome::Stored);
     assert_eq!(write(&first, "old", 3).await, Outcome::Stale);
     cluster.store_all(partition, |of| of.footer.crc ^= 1).await;
-    let is_offloaded = |now: &Status| now.local_start == Offset(1);
-    cluster.until(2, partition, is_offloaded).await;
+    for broker in [1, 2] {
+        pass_checks(&cluster.handle(broker, partition), 1).await;
+    }
     assert_eq!(write(&first, "local", 9).await, Outcome::Stored);
 
     cluster.fence(1).await;

@@ -53,6 +53,15 @@ fn summary(status: &BackupStatus) -> Table<2> {
     row("oldest", status.oldest.map(with_age));
     row("newest", status.newest.map(with_age));
     row("newest with every log", whole.map(with_age));
+    row("verified", status.verified_ms.map(time));
+    let damage = status.last_damage.as_ref().zip(status.last_damage_ms);
+    let damage = damage.map(|(finding, at)| {
+        format!(
+            "at {}, {finding}; millrace backup verify says which points need it",
+            time(at)
+        )
+    });
+    row("last damage", damage);
     row("as of an earlier time", behind);
     row("still uploading", incomplete);
     let tiering = &status.tiering;

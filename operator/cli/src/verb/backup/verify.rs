@@ -13,6 +13,8 @@ use super::time;
 use crate::output::{Format, Progress, Table, counted, known, section, show};
 
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(200);
+/// A remark names so many logs.
+const NAMES_MAX: usize = 10;
 
 #[derive(Serialize)]
 struct Report {
@@ -27,6 +29,9 @@ struct Checked {
     points: Vec<Points>,
     backups: Vec<Named>,
     damage: Vec<Damage>,
+    /// The timelines in other stores that the `dependent` points need.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    depends_on: Vec<Uuid>,
 }
 
 /// Consecutive points of the window.
@@ -37,6 +42,9 @@ struct Points {
     from_ms: Option<i64>,
     to_ms: Option<i64>,
     state: &'static str,
+    /// The logs that some of these points have as of an earlier time.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    behind: Vec<String>,
 }
 
 #[derive(Serialize)]
@@ -70,9 +78,20 @@ pub(super) async fn run(flags: &Flags, format: Format) -> Result<()> {
     let damaged: usize = report.timelines.iter().map(|one| one.damage.len()).sum();
     ensure!(
         damaged == 0,
-        "the backup has {}; put each back from a copy of the store, or run millrace backup new-timeline to upload again all that the brokers still have",
+        "the backup has {}; put each back from a copy of the store; a running cluster uploads again what its brokers still have, and millrace backup status says if it needs a new timeline for that",
         counted(damaged as u64, "missing or damaged object")
     );
+    for one in &report.timelines {
+        let newest = one
+            .points
+            .iter()
+            .rfind(|run| run.state != state(Verdict::Incomplete));
+        ensure!(
+            newest.is_none_or(|run| run.state != state(Verdict::Dependent)),
+            "the newest point of timeline {} needs objects in another store; keep that store until millrace backup status shows no inherited partition",
+            one.timeline
+        );
+    }
     let mut runs = report.timelines.iter().flat_map(|one| &one.points);
     ensure!(
         runs.any(|run| run.state == state(Verdict::Restorable)),
@@ -97,6 +116,7 @@ fn state(verdict: Verdict) -> &'static str {
         Verdict::Restorable => "restorable",
         Verdict::Incomplete => "incomplete",
         Verdict::Damaged => "damaged",
+        Verdict::Dependent => "dependent",
     }
 }
 
@@ -107,6 +127,7 @@ fn checked(overview: Overview, verified: Verified) -> Checked {
         from_ms: run.times_ms.map(|(from, _)| from),
         to_ms: run.times_ms.map(|(_, to)| to),
         state: state(run.verdict),
+        behind: run.behind.iter().cloned().collect(),
     });
     let backups = verified.named.iter().map(|(named, verdict)| Named {
         name: named.name.clone(),
@@ -123,6 +144,7 @@ fn checked(overview: Overview, verified: Verified) -> Checked {
         points: points.collect(),
         backups: backups.collect(),
         damage: damage.collect(),
+        depends_on: verified.elsewhere.iter().copied().collect(),
     }
 }
 
@@ -144,16 +166,80 @@ fn points(report: &Report) -> Table<5> {
 
 fn details(report: &Report) -> Result<()> {
     let mut backups = Table::new(["TIMELINE", "BACKUP", "TIME", "STATE"]);
+    let mut remarks = Table::new(["TIMELINE", "POINTS", "REMARK"]);
     let mut damage = Table::new(["OBJECT", "PROBLEM"]);
     for one in &report.timelines {
         for named in &one.backups {
             let (id, at) = (one.timeline.to_string(), time(named.point.time_ms));
             backups.row([id, named.name.clone(), at, named.state.to_owned()]);
         }
-        for found in &one.damage {
-            damage.row([found.object.clone(), found.problem.clone()]);
+        for run in &one.points {
+            if let Some(remark) = remark(run, &one.depends_on) {
+                let numbers = format!("{}-{}", run.first, run.last);
+                remarks.row([one.timeline.to_string(), numbers, remark]);
+            }
+        }
+        for row in damage_rows(&one.damage) {
+            damage.row(row);
         }
     }
+    section(&remarks)?;
     section(&backups)?;
     section(&damage)
+}
+
+fn remark(run: &Points, depends_on: &[Uuid]) -> Option<String> {
+    if run.state == state(Verdict::Dependent) {
+        let timelines = Vec::from_iter(depends_on.iter().map(Uuid::to_string)).join(", ");
+        return Some(format!(
+            "they need the tiered records of timeline {timelines}, which is in another store"
+        ));
+    }
+    let names = run.behind.chunks(NAMES_MAX).next()?.join(", ");
+    let logs = counted(run.behind.len() as u64, "log");
+    Some(format!("{logs} as of an earlier time: {names}"))
+}
+
+/// Consecutive points with the same problem share a row.
+fn damage_rows(damage: &[Damage]) -> Vec<[String; 2]> {
+    let number = |found: &Damage| found.object.split_once("/points/")?.1.parse::<u64>().ok();
+    let follows = |before: &Damage, next: &Damage| {
+        let numbers = number(before).zip(number(next));
+        before.problem == next.problem && numbers.is_some_and(|(before, next)| before + 1 == next)
+    };
+    let row = |run: &[Damage]| {
+        let (first, rest) = run.split_first()?;
+        let object = match rest.last().and_then(number) {
+            Some(last) => format!("{} to {last:020}", first.object),
+            None => first.object.clone(),
+        };
+        Some([object, first.problem.clone()])
+    };
+    damage.chunk_by(follows).filter_map(row).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn consecutive_missing_points_share_a_row() {
+        let found = |(number, problem): (u64, &str)| Damage {
+            object: format!("t/points/{number:020}"),
+            problem: problem.to_owned(),
+        };
+        let damage = [
+            (1, "missing"),
+            (2, "missing"),
+            (3, "missing"),
+            (4, "damaged"),
+            (6, "damaged"),
+        ];
+        let rows = damage_rows(&damage.map(found));
+        let objects = rows.iter().map(|[object, _]| object.replace('0', ""));
+        assert_eq!(
+            Vec::from_iter(objects),
+            ["t/points/1 to 3", "t/points/4", "t/points/6"]
+        );
+    }
 }

@@ -56,16 +56,17 @@ impl Order {
         let fresh = || format!("{:x}", jiff::Timestamp::now().as_microsecond());
         let id = self.id.unwrap_or_else(fresh);
         let mut job = admin.put_restore(&id, &spec, self.dry_run).await?;
+        super::note_distance(spec.time_ms, job.point.time_ms);
         if job.point.behind.count > 0 {
             let behind = &job.point.behind;
             note(&format!("these are as of their last upload: {behind}"));
         }
+        if !self.dry_run && !self.no_wait {
+            job = ended(admin, job).await?;
+        }
         if !job.left_out.is_empty() {
             let (name, settings) = (&spec.new_name, job.left_out.join(", "));
             note(&format!("{name} does not get these settings: {settings}"));
-        }
-        if !self.dry_run && !self.no_wait {
-            job = ended(admin, job).await?;
         }
         match job.state {
             RestoreState::Failed | RestoreState::Cancelled => bail!(sentence(&job)),
@@ -106,7 +107,10 @@ pub(super) fn report(format: Format, job: &RestoreJob) -> Result<()> {
 
 fn sentence(job: &RestoreJob) -> String {
     let (id, at) = (&job.id, time(job.point.time_ms));
-    let what = format!("{} as {}, to {at}", object(job), job.spec.new_name);
+    let mut what = format!("{} as {}, to {at}", object(job), job.spec.new_name);
+    if let Some(groups) = job.groups {
+        what += &format!(", with the offsets of {}", counted(groups, "group"));
+    }
     match job.state {
         RestoreState::Planned => {
             format!("would restore {what}, and read {}", size(job.bytes_total))

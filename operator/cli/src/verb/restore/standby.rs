@@ -13,12 +13,16 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 const FAILURES_MAX: u32 = 300;
 /// The order to promote is repeated after so many polls. The standby withdraws it if the handover was cancelled.
 const POLLS_PER_ORDER: u32 = 10;
+/// A primary whose newest point is younger may still run.
+const ALIVE_SECONDS: f64 = 60.0;
 
 #[derive(clap::Args)]
 pub(super) struct HandOver {
     /// Serve clients again. Do this only if no standby has been promoted
     #[arg(long)]
     cancel: bool,
+    #[command(flatten)]
+    consent: Consent,
 }
 
 /// The state of a verb that polls. It prints each new problem once.
@@ -80,8 +84,21 @@ pub(super) async fn promote(admin: &Admin, format: Format) -> Result<()> {
 }
 
 pub(super) async fn fail_over(admin: &Admin, format: Format, consent: Consent) -> Result<()> {
+    let cluster = admin.cluster_restore().await;
+    let following = cluster
+        .as_ref()
+        .ok()
+        .filter(|of| of.phase == RestorePhase::Following);
+    if let Some(lag) = following
+        .and_then(|of| of.lag_seconds)
+        .filter(|lag| *lag < ALIVE_SECONDS)
+    {
+        note(&format!(
+            "warning: the primary took a point {lag:.0} s ago, and may still run; stop it, or both clusters accept writes; after `millrace restore hand-over` there, `promote` loses nothing"
+        ));
+    }
     let loss = async {
-        let cluster = admin.cluster_restore().await?;
+        let cluster = cluster?;
         let point = cluster
             .point
             .filter(|_| cluster.phase == RestorePhase::Following);
@@ -124,6 +141,19 @@ async fn started(
 
 impl HandOver {
     pub(super) async fn run(self, admin: &Admin, format: Format) -> Result<()> {
+        let loss = match self.cancel {
+            true => Loss::new(
+                "serve clients again",
+                "one history of the data, if a standby has been promoted",
+            ),
+            false => Loss::new(
+                "close the cluster to all clients, until a standby is promoted or the handover is cancelled",
+                "all client connections; the standby gets no transient message and no topic of millrace.backup.exclude",
+            ),
+        };
+        if !self.consent.on_terminal(format, async { Ok(loss) }).await? {
+            return Ok(());
+        }
         let (mut handover, passing, wanted) = match self.cancel {
             true => (
                 order(|| admin.cancel_handover()).await?,

@@ -1,5 +1,6 @@
 //! `millrace topic show`. It is used while brokers are down, so a part that does not arrive is left out.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::Result;
@@ -83,6 +84,17 @@ async fn part<T>(
         )),
     }
     None
+}
+
+/// The topic's own configs, and the main ones by the defaults of the `brokers`.
+pub(crate) fn effective_configs(
+    topic: &Topic,
+    brokers: &[BrokerConfig],
+) -> BTreeMap<&'static str, String> {
+    let settings = settings(topic, Some(brokers)).into_iter();
+    settings
+        .filter_map(|of| Some((of.key, of.value?)))
+        .collect()
 }
 
 /// Without the brokers' configs, only those of the topic itself are known.

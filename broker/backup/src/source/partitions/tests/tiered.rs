@@ -1,6 +1,7 @@
 //! Tiered partitions. Most tests stand in for local retention by deleting the records of an untiered one.
 
 mod damaged;
+mod mended;
 
 use archive::{Manifest, Slab, Store};
 use broker_partition::tier::Stores;
@@ -14,6 +15,7 @@ use uuid::Uuid;
 use super::rig::{LOG, LONG, PARTITION, Rig, TOPIC};
 use super::{COMPACTED, LARGE};
 use crate::consolidator::Consolidator;
+use crate::proof::Proof;
 use crate::source::Error;
 use crate::source::partitions::{Tiers, at_cut};
 
@@ -188,7 +190,14 @@ async fn inherited_slabs_are_copied_from_the_parent_around_a_damaged_one() {
 async fn a_leader_uploads_trims_and_follows_a_new_timeline_without_a_point() {
     let rig = Rig::start(1, &TIERED).await;
     rig.source.stored(&[(LOG, i64::MAX)]);
-    let consolidator = Consolidator::new(rig.metadata.clone(), rig.store.clone());
+    let identity = broker_peer::Identity {
+        broker: rig.metadata.this_broker(),
+        cluster_id: "test".into(),
+        incarnation: Uuid::nil(),
+    };
+    let mesh = broker_peer::Mesh::start(identity, Default::default(), Vec::new());
+    let proof = Proof::new(rig.metadata.clone(), mesh, rig.store.clone(), LONG);
+    let consolidator = Consolidator::new(rig.metadata.clone(), rig.store.clone(), proof.into());
     let scene = async {
         let timeline = rig.begin_timeline(1).await;
         for end in [2, 5] {
