@@ -310,6 +310,10 @@ pub struct BrokerClusterSpec {
     /// that only if no standby has taken over. Absent: the operator changes neither.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hand_over: Option<bool>,
+    /// Ends the hold of the restore that has this status.restore.id. The field may stay: it does not finish a later restore.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 36))]
+    pub finish_restore: Option<String>,
     /// The addresses to which links and shovels may connect. Absent: none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub links: Option<Links>,

@@ -33,6 +33,7 @@ mod exposure;
 mod external;
 mod fallback;
 mod fault_names;
+mod hold;
 mod level;
 pub mod link_config;
 mod listeners;
@@ -211,6 +212,8 @@ impl Brokers {
             return Ok(());
         }
         restore::observe(pass, &view);
+        let finished = Box::pin(hold::step(pass, &view)).await;
+        pass.attempt(finished);
         let requested = rebalance::step(pass, &view).await;
         pass.attempt(requested);
 

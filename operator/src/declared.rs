@@ -42,6 +42,7 @@ mod ownership;
 mod reach;
 mod reconcile;
 pub(crate) mod sweep;
+mod terminating;
 
 pub(crate) use claimants::Claimants;
 pub use conditions::is_paused;

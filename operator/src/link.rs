@@ -15,7 +15,7 @@ use k8s_openapi::jiff::Timestamp;
 use kube::{Api, ResourceExt};
 
 use crate::action::{self, Action};
-use crate::declared::{Installation, Surroundings, awaits_restore, is_paused};
+use crate::declared::{Cause, Installation, Surroundings, awaits_restore, is_paused};
 use crate::error::{Doing, Error, found};
 use crate::plan::link::{self as plan, check_namespace, cut_over, report};
 use crate::status::time;
@@ -101,6 +101,11 @@ impl Action for Link {
         // A fail-over needs neither the source nor its Secret.
         let due = cut_over::due(&self.spec, &status.failed_over, seen);
         let due = due.filter(|due| obstacle.is_none() || due.action == CutOverAction::FailOver);
+        let generation = self.metadata.generation;
+        if (due.as_ref()).is_some_and(|due| cut_over::is_early(due, generation, seen.state)) {
+            let message = "spec.failOver came with the resource, so it waits for the first copy; edit the spec to fail over now";
+            return Ok((status, Cause::new("Copying", message).reconciling()));
+        }
         if let Some(due) = due.filter(|_| !is_paused(self)) {
             attempt::start(self, due, &mut status.cut_over, around.brokers, now);
         }

@@ -42,6 +42,18 @@ groups:
           description: |
             Cluster {{ $labels.namespace }}/{{ $labels.cluster }} took no point for a while, and has resumed within the last hour.
             A restore to a time in the gap gets the point before it.
+      # The controller finds damage that lasts again each minute.
+      - alert: MillraceBackupDamaged
+        expr: |
+          time() - (max by (namespace, cluster) (last_over_time(millrace_backup_last_damage_timestamp_seconds[5m])) > 0) < 3600
+        labels: { severity: critical }
+        annotations:
+          runbook: docs/runbooks/backup-damaged.md
+          dashboard: /d/millrace-cluster?var-namespace={{ $labels.namespace }}&var-cluster={{ $labels.cluster }}
+          summary: The object store of cluster {{ $labels.namespace }}/{{ $labels.cluster }} has lost data
+          description: |
+            Cluster {{ $labels.namespace }}/{{ $labels.cluster }} has found a missing or damaged object within the last hour.
+            `millrace backup status` names it, and says whether the brokers have uploaded its data again.
       # Each broker counts for itself, and its series appears with its first removal, so series are judged one by one:
       # one has increased, or differs from its last earlier value, or was missing from a successful scrape.
       # Kafka Streams deletes its newest records all the time, so DeleteRecords counts only while the store fails.

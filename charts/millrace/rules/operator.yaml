@@ -74,6 +74,17 @@ groups:
           description: |
             The operator applies no edit of {{ $labels.kind }} {{ $labels.namespace }}/{{ $labels.name }} and corrects no drift. Remove the
             annotation millrace.dev/pause-reconciliation when the pause is no longer needed.
+      - alert: MillraceRestoreHeld
+        expr: |
+          last_over_time((max by (namespace, name) (millrace_resource_condition_seconds{condition="RestoreHeld"}))[2m:15s]) > 3600
+        labels: { severity: warning }
+        annotations:
+          runbook: docs/runbooks/restore-held.md
+          dashboard: /d/millrace-operator?var-namespace={{ $labels.namespace }}
+          summary: The restore of {{ $labels.name }} has been held for {{ $value | humanizeDuration }}
+          description: |
+            Retention and TTLs do not run in cluster {{ $labels.namespace }}/{{ $labels.name }}, so its disks fill. Check the data, and
+            finish the restore.
       - alert: MillraceDriftUncorrected
         expr: |
           last_over_time((max by (kind, namespace, name) (millrace_resource_condition_seconds{condition="Drifted"}))[2m:15s]) > 1800

@@ -164,6 +164,9 @@ pub struct BackupStatus {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct RestoreStatus {
+    /// The value for spec.finishRestore. Each restore has another.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub id: Option<String>,
     /// Preparing and Copying: no client is served. Held: clients are served, and nothing expires.
     /// Following: a standby applies each new point. Ignored: the volumes had data.
     pub phase: RestorePhase,

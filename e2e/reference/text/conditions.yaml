@@ -35,7 +35,7 @@ Every kind:
 BrokerCluster:
   other_words: [
     # Events
-    CaAdded, CaDropped, CaRotated, CaSwitched,
+    CaAdded, CaDropped, CaRotated, CaSwitched, RestoreFinished,
     # Words of Kubernetes and cert-manager
     Always, Bound, BrokerCluster, Certificate, ConfigMap, CrashLoopBackOff, CreateContainerConfigError, CreateContainerError,
     ErrImageNeverPull, ErrImagePull, ExternalDNS, ExternalIP, "False", FileSystemResizePending, ImagePullBackOff, In,
@@ -77,9 +77,6 @@ BrokerCluster:
         - If it lasts beyond the pods' grace period, look at their nodes.
       Growing: The cluster has got more brokers, and the controller still adds voters or replicas.
       Restoring: The brokers lay out the data of `spec.restore`, and serve no client yet.
-      RestoreBlocked:
-        - The restore does not advance. The message has the cause.
-        - Correct `spec.restore` or its Secret.
       NotFollowing: &not-following
         - The standby has a problem. The message has it.
         - See the [runbook](../runbooks/standby-lagging.md).
@@ -116,7 +113,16 @@ BrokerCluster:
         - An external listener has no address yet.
         - Check its Services and the load balancer.
       Advertising: The certificates and the brokers get new external addresses.
+    Stalled or Reconciling:
+      RestoreBlocked:
+        - >-
+          The restore does not advance. The message has the cause. The cluster stalls if `spec.restore` selects no single point,
+          or one [behind the cluster's own backup](../restore.md#manifests-that-stay-in-git).
+        - Correct `spec.restore` or its Secret.
     Stalled:
+      StartedEmpty:
+        - The cluster started without `spec.restore`, and its store has an earlier cluster's backup from within `spec.backup.window`. The brokers serve.
+        - Create the cluster again with empty volumes and `spec.restore`. Or give it another `objectStore`, or remove that timeline.
       HandoverRefused:
         - The brokers refuse `spec.handOver`. The message quotes them.
         - Correct the cause, or remove the field.
@@ -277,8 +283,11 @@ BrokerCluster:
   MetadataReplicated:
     meaning: The metadata survives the loss of any one disk.
     "True":
-      Replicated: The metadata quorum has at least 3 voters.
+      Replicated: At least 3 voters have the metadata.
     "False":
+      VotersMissing:
+        - Fewer than 3 voters are known to have the metadata. The message names the others.
+        - See `Ready`.
       TooFewVoters:
         - The quorum has fewer than 3 voters. One lost disk loses the metadata, and with it every topic and queue.
         - Run at least 3 brokers, and do not set `millrace.quorum.size` below 3.
@@ -305,8 +314,8 @@ BrokerCluster:
         - The newest point has some logs as of an earlier time.
         - See `Degraded`.
       Failing:
-        - A point is late. The message has the cause.
-        - See the [runbook](../runbooks/object-store-unreachable.md).
+        - A point is late, or the newest one needs a missing or damaged object. The message has the cause.
+        - See the runbooks for [requests](../runbooks/object-store-unreachable.md) and for [damage](../runbooks/backup-damaged.md).
       Stale:
         - The newest point is overdue.
         - See the [runbook](../runbooks/backup-stale.md).
@@ -321,7 +330,7 @@ BrokerCluster:
   Restored:
     meaning: Present only for a cluster that has or had `spec.restore`.
     "True":
-      Restored: The cluster serves the restored data.
+      Restored: The cluster serves the restored data. Or it started empty, because it recovers from its own store and that had no data.
     "False":
       Restoring: The brokers lay out the data. The message has the progress.
       Following: The cluster is a standby.
@@ -418,7 +427,7 @@ BrokerCluster:
       - Correct or remove them.
     RestoreHeld:
       - The restored cluster is [held](../backup.md#a-held-cluster). It serves, and nothing expires.
-      - Run `millrace restore finish` when you have checked the data.
+      - Check the data. Then set `spec.finishRestore` to the id in the message, or run `millrace restore finish`.
     VolumesDiffer:
       - Existing claims have another size or class than `spec.storage`. The brokers use them as they are.
       - Make the spec match the claims, or ignore the warning.
@@ -433,7 +442,7 @@ BrokerCluster:
       - Set `spec.replicationFactor` of the `Topic`, or run `millrace topic replicas`. The value 1 in a `Topic` ends the warning too.
 
 Every kind but BrokerCluster:
-  other_words: [HandedOver, PartitionsAdded]
+  other_words: [HandedOver, NamespaceTerminating, PartitionsAdded]
   introduction: >-
     These resources each declare one object in the brokers. See [Resources](../resources.md) and [Ownership](../ownership.md).
     The later sections add the reasons of each kind. A `Backup`, a `Restore` and a `Link` share only the reasons of `Ready` about their cluster,
@@ -515,6 +524,10 @@ Every kind but BrokerCluster:
       than it should. Both have the same reason. The tables give the status of `Available`, then that of `Degraded`.
     True, False:
       Serving: The object serves.
+    False, True:
+      NoController:
+        - The cluster has no controller, so it takes no write.
+        - See `Ready` of the `BrokerCluster`.
     False, False:
       Absent: The object is not in the brokers.
       ClusterStopped: The cluster is stopped.
@@ -544,8 +557,12 @@ Every kind but BrokerCluster:
       - Make the spec match the object. To restore the object, end the pause and set the policy to `Correct`.
 
 Topic:
+  other_words: ["True", Unlimited]
   Ready:
+    "True":
+      Mirrored: The topic is a link's mirror. The message names the parts of the spec that wait for its promotion.
     Reconciling:
+      AwaitingMirror: A `Link` selects the name, so the operator waits for the link to create the topic.
       ChangingReplicationFactor: The brokers add or remove replicas for `spec.replicationFactor`.
       Placing: Partitions do not follow `spec.placement` yet.
     Stalled:

@@ -56,6 +56,7 @@ descriptions:
   millrace_backup_cuts_voided_total: Holds that this broker ended itself, because the controller was late.
   millrace_backup_hold_seconds_total: Time for which this broker held its writes.
   millrace_backup_interval_seconds: The configured time between two points.
+  millrace_backup_last_damage_timestamp_seconds: When the controller last found a missing or damaged object, or 0.
   millrace_backup_last_gap_timestamp_seconds: The end of the latest gap in the window, or 0.
   millrace_backup_logs_behind: Logs that the last point has as of an earlier time. Only the controller counts them.
   millrace_backup_logs_incomplete: Logs whose older part is still being uploaded. Only the controller counts them.
@@ -188,6 +189,7 @@ descriptions:
   MillraceClusterNotReady: A `BrokerCluster` is not ready, outside a healthy roll and outside moves of replicas among ready brokers.
   MillraceDeadLetterTopicGrows: A dead-letter topic received records in the last 10 minutes.
   MillraceBackupCollided: A copy of the cluster writes to the same timeline.
+  MillraceBackupDamaged: The controller has found a missing or damaged object within the last hour.
   MillraceBackupGap: A time without points has ended within the last hour.
   MillraceBackupOvertaken: In the last 15 minutes, a nearly full disk removed records that the backup lacks, or DeleteRecords did so while the store was failing.
   MillraceBackupStale: The newest point of the backup is older than 5 minutes and three intervals.
@@ -216,6 +218,7 @@ descriptions:
   MillracePartitionOffline: A partition has no leader, outside a healthy roll.
   MillracePartitionUnderMinIsr: A partition's ISR is below `min.insync.replicas`, so the partition refuses `acks=all`, outside a healthy roll.
   MillracePartitionUnderReplicated: A partition's ISR lacks a replica, outside a healthy roll.
+  MillraceRestoreHeld: A cluster has had the condition `RestoreHeld` for more than an hour.
   MillracePausedTooLong: A resource has had the condition `Paused` for more than 24 hours.
   MillraceQueueBacklog: A queue with consumers has more ready messages than 5 minutes earlier, and the oldest is older than 1 minute.
   MillraceQueueDeadLetters: A queue dead-lettered messages in the last 10 minutes.
@@ -322,7 +325,7 @@ operator:
   millrace_resource_condition_seconds:
     type: gauge
     labels: [condition, kind, name, namespace, reason]
-    meaning: Time for which `Reconciling`, `Stalled`, `Progressing`, `Degraded`, `Paused`, `Drifted` or `Stopped` has been true. Absent while it is not.
+    meaning: Time for which `Reconciling`, `Stalled`, `Progressing`, `Degraded`, `Paused`, `Drifted`, `Stopped` or `RestoreHeld` has been true. Absent while it is not.
   millrace_resource_ready:
     type: gauge
     labels: [kind, name, namespace]

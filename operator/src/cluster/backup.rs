@@ -31,6 +31,9 @@ pub(super) fn report(pass: &mut Pass<'_>, view: &View) {
     }
     if let Some(seen) = &view.backup {
         pass.status.backup = Some(window(pass.status.backup.take(), seen));
+        if let Some(message) = &seen.unrestored {
+            pass.state = Some(Cause::new("StartedEmpty", message).stalled());
+        }
     }
     pass.findings.push(finding(view.backup.as_ref()));
 }
@@ -57,6 +60,12 @@ fn window(before: Option<BackupStatus>, seen: &admin::BackupStatus) -> BackupSta
     kept.unwrap_or(now)
 }
 
+/// `Ready` names a backup that was not restored.
+fn problem(seen: &admin::BackupStatus) -> Option<&String> {
+    let problem = seen.problem.as_ref();
+    problem.filter(|_| seen.problem != seen.unrestored)
+}
+
 fn finding(seen: Option<&admin::BackupStatus>) -> Finding {
     let state = seen.map_or(BackupState::Unknown, |seen| seen.state);
     let (reason, message) = match state {
@@ -71,7 +80,7 @@ fn finding(seen: Option<&admin::BackupStatus>) -> Finding {
             "the newest point has some logs as of an earlier time",
         ),
         BackupState::Stale => ("Stale", "the newest point is overdue"),
-        BackupState::Failing => ("Failing", "points cannot be written"),
+        BackupState::Failing => ("Failing", "no recent point can be restored"),
         BackupState::Collided => ("Collided", "a copy of this cluster writes to its timeline"),
         BackupState::Unknown => ("NotObserved", "no broker tells the state of the backup"),
     };
@@ -79,7 +88,7 @@ fn finding(seen: Option<&admin::BackupStatus>) -> Finding {
         kind: BACKUP_HEALTHY,
         holds: (state != BackupState::Unknown).then_some(state == BackupState::Current),
         reason: reason.to_owned(),
-        message: match seen.and_then(|seen| seen.problem.as_ref()) {
+        message: match seen.and_then(problem) {
             Some(problem) => format!("{message}; {problem}"),
             None => message.to_owned(),
         },

@@ -84,7 +84,9 @@ pub(super) fn report(pass: &mut Pass<'_>, view: &View) {
     if let Some(status) = &pass.status.restore {
         pass.findings.extend(findings(status, problem));
         let (reason, message) = describe(status, problem);
-        if pending(view).is_some() {
+        if pending(view).is_some_and(|of| of.needs_edit) {
+            pass.state = Some(Cause::new(reason, message).stalled());
+        } else if pending(view).is_some() {
             pass.state = Some(Summary::Reconciling { reason, message });
         } else if is_asked && !fails_back && status.phase == RestorePhase::Ignored {
             let message = format!(
@@ -165,6 +167,7 @@ fn status(seen: &ClusterRestore) -> Option<RestoreStatus> {
         admin::RestorePhase::Finished => (RestorePhase::Finished, 100),
     };
     Some(RestoreStatus {
+        id: seen.id.clone(),
         phase,
         percent,
         point: seen.point.as_ref().and_then(|of| time(of.time_ms)),
@@ -183,6 +186,10 @@ fn describe(status: &RestoreStatus, problem: Option<&str>) -> (&'static str, Str
             format!("restoring the cluster{point}: {percent}%"),
         ),
         RestorePhase::Following => (FOLLOWING, "the cluster is a standby".to_owned()),
+        RestorePhase::Finished if status.point.is_none() => (
+            RESTORED,
+            "the cluster started empty, because its store had no data".to_owned(),
+        ),
         RestorePhase::Held | RestorePhase::Finished => {
             (RESTORED, format!("the cluster was restored{point}"))
         }
@@ -192,10 +199,9 @@ fn describe(status: &RestoreStatus, problem: Option<&str>) -> (&'static str, Str
         ),
     };
     match problem {
-        Some(problem) if status.phase == RestorePhase::Ignored => {
+        Some(problem) if matches!(reason, HAS_OWN_DATA | RESTORED) => {
             (reason, format!("{message}; {problem}"))
         }
-        Some(problem) if reason == HAS_OWN_DATA => (reason, format!("{message}; {problem}")),
         Some(problem) => (BLOCKED, format!("{message}; {problem}")),
         None => (reason, message),
     }
@@ -210,7 +216,11 @@ fn findings(status: &RestoreStatus, problem: Option<&str>) -> Vec<Finding> {
         reason: reason.to_owned(),
         message,
     }];
-    let held = "retention, TTLs and the expiry of offsets wait until `millrace restore finish`";
-    findings.extend(is_held.then(|| Finding::warning(RESTORE_HELD, held.to_owned())));
+    let by_field = (status.id.as_ref()).map(|id| format!("set spec.finishRestore to {id}, or "));
+    let held = format!(
+        "retention, TTLs and the expiry of offsets wait; {}run `millrace restore finish`",
+        by_field.unwrap_or_default()
+    );
+    findings.extend(is_held.then(|| Finding::warning(RESTORE_HELD, held)));
     findings
 }

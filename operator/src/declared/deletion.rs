@@ -14,6 +14,7 @@ use super::confinement::judge_uses;
 use super::guard::{CONFIRM, HELD};
 use super::ownership::Claim;
 use super::reconcile::Outcome;
+use super::terminating::is_terminating;
 use super::{Cause, Declared, Declarer, OnlyIf, Removal, is_paused, keeps_objects, name_of};
 use crate::desk::Note;
 use crate::directory::allows;
@@ -81,6 +82,10 @@ impl<K: Declared> Declarer<K> {
         let Some(cluster) = cluster.filter(|_| deletes) else {
             return Ok(Verdict::Release(None));
         };
+        // The cluster's own deletion may come later. Its last points would then lack the object.
+        if Box::pin(is_terminating(&self.desk.client, namespace)).await? {
+            return Ok(Verdict::Release(None));
+        }
         if let Some(why) = cluster.valid().and_then(keeps_objects) {
             return retained(why);
         }

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use crds::broker_cluster::RESTORE_HELD;
 use crds::condition::{
     DEGRADED, DRIFTED, PAUSED, PROGRESSING, READY, RECONCILING, STALLED, STOPPED,
 };
@@ -23,7 +24,7 @@ use crate::watch::Watched;
 mod tests;
 
 /// Conditions that are not true of a settled, healthy resource. Such a resource therefore has one series only.
-const ABNORMAL: [&str; 7] = [
+const ABNORMAL: [&str; 8] = [
     RECONCILING,
     STALLED,
     PROGRESSING,
@@ -31,6 +32,7 @@ const ABNORMAL: [&str; 7] = [
     PAUSED,
     DRIFTED,
     STOPPED,
+    RESTORE_HELD,
 ];
 
 /// Values by their labels.

@@ -245,6 +245,10 @@ spec:
                 maximum: 1000
                 minimum: 1
                 type: integer
+              finishRestore:
+                description: "Ends the hold of the restore that has this status.restore.id. The field may stay: it does not finish a later restore."
+                maxLength: 36
+                type: string
               handOver:
                 description: |-
                   With true, the cluster closes to its clients and takes a last point for its standby. With false, it serves again: set
@@ -4287,6 +4291,9 @@ spec:
               restore:
                 description: The outcome of spec.restore.
                 properties:
+                  id:
+                    description: The value for spec.finishRestore. Each restore has another.
+                    type: string
                   lagSeconds:
                     description: >-
                       The age of a standby's point at observedAt, rounded up. After a fail-over it is
@@ -4737,6 +4744,9 @@ spec:
                 maximum: 1000
                 minimum: 1
                 type: integer
+              finishRestore:
+                maxLength: 36
+                type: string
               handOver:
                 type: boolean
               image:
@@ -7337,6 +7347,8 @@ spec:
                 type: integer
               restore:
                 properties:
+                  id:
+                    type: string
                   lagSeconds:
                     format: int64
                     type: integer

@@ -70,6 +70,24 @@ MillraceBackupGap:
     millrace_backup_last_gap_timestamp_seconds{$main}: 0 0 120x2 | 120x3
     firing: [2, 10]
 
+# The damage is found in minute 2.
+MillraceBackupDamaged:
+  labels: $main
+  fires:
+    millrace_backup_last_damage_timestamp_seconds{$main}: 0 0 120x8
+    firing: [2, 10]
+  quiet:
+    millrace_backup_last_damage_timestamp_seconds{$main}: 0x10
+  recovers:
+    millrace_backup_last_damage_timestamp_seconds{$main}: 0 0 120x63
+    firing: [2, 61]
+  leader moves:
+    millrace_backup_last_damage_timestamp_seconds{$main}: 0 0 120x2 | 120x4
+    firing: [2, 10]
+  pod replaced:
+    millrace_backup_last_damage_timestamp_seconds{$main}: 0 0 120x2 | 120x3
+    firing: [2, 10]
+
 MillraceBackupCollided:
   labels: $main
   fires:

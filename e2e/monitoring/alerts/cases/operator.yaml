@@ -123,6 +123,23 @@ MillracePausedTooLong:
     millrace_resource_condition_seconds{$orders,condition="Paused",reason="Paused"}: 90000+60x4 | 90420+60x3
     firing: [0, 10]
 
+MillraceRestoreHeld:
+  labels: namespace="shop",name="main"
+  fires:
+    millrace_resource_condition_seconds{kind="BrokerCluster",namespace="shop",name="main",condition="RestoreHeld",reason="RestoreHeld"}: 3300+60x10
+    firing: [6, 10]
+  quiet:
+    millrace_resource_condition_seconds{kind="BrokerCluster",namespace="shop",name="main",condition="RestoreHeld",reason="RestoreHeld"}: 0+60x10
+  recovers:
+    millrace_resource_condition_seconds{kind="BrokerCluster",namespace="shop",name="main",condition="RestoreHeld",reason="RestoreHeld"}: 9000+60x4 stale _x5
+    firing: [0, 6]
+  leader moves:
+    millrace_resource_condition_seconds{kind="BrokerCluster",namespace="shop",name="main",condition="RestoreHeld",reason="RestoreHeld"}: 9000+60x4 | 9360+60x4
+    firing: [0, 10]
+  pod replaced:
+    millrace_resource_condition_seconds{kind="BrokerCluster",namespace="shop",name="main",condition="RestoreHeld",reason="RestoreHeld"}: 9000+60x4 | 9420+60x3
+    firing: [0, 10]
+
 MillraceDriftUncorrected:
   labels: $orders
   fires:

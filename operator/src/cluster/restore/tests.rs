@@ -7,6 +7,8 @@ use crate::cluster::validated::tests::validated;
 
 fn seen(phase: admin::RestorePhase, problem: Option<&str>) -> ClusterRestore {
     ClusterRestore {
+        id: Some("r1".to_owned()),
+        needs_edit: false,
         phase,
         message: String::new(),
         problem: problem.map(str::to_owned),
@@ -30,10 +32,11 @@ fn the_conditions_tell_the_progress_the_problem_and_the_hold() {
         told(admin::RestorePhase::Copying, Some("no keys")),
         ["Restored=Some(false) RestoreBlocked: restoring the cluster: 33%; no keys"]
     );
-    assert!(told(admin::RestorePhase::Held, None)[1].starts_with("RestoreHeld=Some(true)"));
+    let held = &told(admin::RestorePhase::Held, None)[1];
+    assert!(held.starts_with("RestoreHeld=Some(true)") && held.contains("finishRestore to r1"));
     assert_eq!(
         told(admin::RestorePhase::Finished, None),
-        ["Restored=Some(true) Restored: the cluster was restored"]
+        ["Restored=Some(true) Restored: the cluster started empty, because its store had no data"]
     );
 }
 

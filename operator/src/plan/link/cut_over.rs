@@ -57,6 +57,13 @@ pub fn due(spec: &LinkSpec, acted: &[String], seen: &admin::LinkStatus) -> Optio
     of(Action::FailOver, &fail_over).or_else(|| of(Action::Promote, &spec.promote))
 }
 
+/// A fail-over that came with the resource is from a manifest that is applied again. It waits while the source gives a first copy,
+/// because it would make empty mirrors writable.
+pub(crate) fn is_early(due: &Due, generation: Option<i64>, state: LinkState) -> bool {
+    let is_starting = matches!(state, LinkState::Copying | LinkState::Unknown);
+    due.action == Action::FailOver && generation == Some(1) && is_starting
+}
+
 /// The field and the first of its patterns that selects no member.
 pub fn unmatched<'a>(
     spec: &'a LinkSpec,

@@ -80,6 +80,21 @@ fn a_promotion_waits_for_the_first_copy_and_a_fail_over_waits_for_nothing() {
 }
 
 #[test]
+fn a_fail_over_that_comes_with_the_resource_waits_for_the_first_copy() {
+    use LinkState::{Copying, Following, Unreachable};
+    let spec = link(json!({ "failOver": ["*"] })).spec;
+    for (generation, state, expected) in [
+        (1, Copying, true),
+        (1, Following, false),
+        (1, Unreachable, false),
+        (2, Copying, false),
+    ] {
+        let due = cut_over::due(&spec, &[], &seen(state, &[("a", state)])).unwrap();
+        assert_eq!(cut_over::is_early(&due, Some(generation), state), expected);
+    }
+}
+
+#[test]
 fn a_pattern_of_fail_over_spares_a_later_topic() {
     use LinkState::{Copying, Promoted};
     let spec = link(json!({ "failOver": ["*"] })).spec;
