@@ -123,12 +123,10 @@ impl Inventory {
                 _ if listed.objects.contains_key(&object) => {}
                 // Only the point knows the logs of a parcel.
                 Item::Point(_) => drop(suspects.insert(item)),
-                Item::Manifest(_) | Item::Slab(_) => {
-                    suspects.remove(&item);
-                    losses.extend(self.losses_of(needed, item, &Error::missing(&object)));
-                }
+                Item::Manifest(_) | Item::Slab(_) => drop(suspects.remove(&item)),
             }
         }
+        losses.extend(self.missing_slabs(needed, &listed));
         (self.suspects, self.listed) = (suspects.clone(), listed);
         for item in suspects {
             let found = self.read(needed, item, None).await?;
@@ -210,6 +208,30 @@ impl Inventory {
             }
         }
         Ok(listed)
+    }
+
+    /// Also the manifests that were read once, and are missing now.
+    fn missing_slabs(&self, needed: &Needed<'_>, listed: &Listed) -> Vec<Loss> {
+        let mut losses = Vec::new();
+        for (log, manifest, start) in &needed.manifests {
+            let Some(slabs) = self.slabs.get(&manifest.object) else {
+                continue;
+            };
+            let slabs = slabs.iter().filter(|slab| slab.to > *start);
+            let parts = slabs.map(|slab| (slab.object, slab.from..slab.to));
+            let parts = parts.chain([(manifest.object, manifest.start..manifest.end)]);
+            for (object, positions) in
+                parts.filter(|(object, _)| !listed.objects.contains_key(object))
+            {
+                let part = Lost::Slabs {
+                    log: *log,
+                    manifest: manifest.object,
+                    positions,
+                };
+                losses.push(Loss::new(&Error::missing(&object), part));
+            }
+        }
+        losses
     }
 
     /// A parcel is written before its point, a point before the next one, and a slab before its manifest.

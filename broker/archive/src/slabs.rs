@@ -66,9 +66,14 @@ impl Slabs {
     }
 
     pub fn begin(&self) -> SlabWriter {
+        self.begin_for(self.log)
+    }
+
+    /// For a job that writes the slabs of several logs.
+    pub fn begin_for(&self, log: Option<LogKey>) -> SlabWriter {
         let bucket = self.timeline.store.bucket.clone();
         let mut object = self.name();
-        if let Some(log) = self.log {
+        if let Some(log) = log {
             object.id = Uuid::from_u128(object.id.as_u128() >> 32 << 32 | u128::from(mark(log)));
         }
         SlabWriter {

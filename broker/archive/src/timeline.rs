@@ -170,7 +170,7 @@ impl Timeline {
         Slabs::new(self.clone(), now_ms)
     }
 
-    pub(crate) async fn point(&self, number: u64) -> Result<Point, Error> {
+    pub async fn point(&self, number: u64) -> Result<Point, Error> {
         let path = self.path(number);
         let bytes = self.store.bucket.get(&path, 0..OBJECT_BYTES_MAX).await?;
         let mut rest = &bytes[..];

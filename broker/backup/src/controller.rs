@@ -180,6 +180,9 @@ impl Controller {
                 Some(schedule) => Box::pin(self.write(&ownership, schedule)).await,
                 None => Box::pin(self.keep(&ownership)).await,
             };
+            if let Halt::Damaged(error) = &halt {
+                self.note_damage(error);
+            }
             if !matches!(halt, Halt::Superseded) {
                 self.backups.observed.set_problem(Some(halt.to_string()));
                 sleep(RETRY_INTERVAL).await;

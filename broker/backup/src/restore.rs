@@ -29,7 +29,7 @@ mod search;
 mod settings;
 mod slab_copy;
 mod standby;
-mod starting_point;
+pub(crate) mod starting_point;
 mod tiered;
 mod trouble;
 mod view;
@@ -173,8 +173,7 @@ impl Restores {
     async fn end_waiting(&self, groups: &Groups) -> Result<(), String> {
         let (image, settings) = (self.0.metadata.image(), self.0.settings.as_ref());
         let opened = image.restore.cluster.as_ref().map(|attempt| attempt.id);
-        let ignored =
-            settings.filter(|of| opened.is_none() && !view::has_started_empty(&image, of));
+        let ignored = settings.filter(|of| opened.is_none() && !view::awaits_loss(&image, of));
         self.0.reporter.end_waiting(ignored.map(Settings::store));
         if let Some(opened) = opened {
             let _turn = self.0.disk.lock().await;

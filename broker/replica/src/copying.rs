@@ -94,8 +94,8 @@ impl Local {
     /// Whether [`Self::fetched`] would wait for syncs: the answer cuts the log, or moves its start.
     pub fn syncs_for(&self, answer: &Answer) -> bool {
         let start = self.log.start_offset();
-        self.is_cut_by(answer)
-            || matches!(answer, Answer::Records { log_start, .. } if *log_start > start)
+        let is_later = matches!(answer, Answer::Records { log_start, .. } if *log_start > start);
+        self.is_cut_by(answer) || (is_later && self.awaited_start().is_none())
     }
 
     /// The same records may have come twice, to a follower that reported again meanwhile; the leader says

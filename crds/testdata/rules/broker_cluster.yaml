@@ -144,6 +144,11 @@ cases:
   - { name: restore stays, create: { restore: { from: { url: "s3://a" }, time: "2027-01-05T09:30:00Z" } }, update: { replicas: 5 } }
   - { name: restore is corrected, create: { restore: { from: { url: "s3://a" } } }, update: { restore: { backup: friday } } }
   - { name: restore is added, update: { restore: { from: { url: "s3://a" } } }, refused: only for a new cluster }
+  - { name: a cluster that serves recovers itself, create: { objectStore: { url: "s3://a" } }, update: { restore: { from: { url: "s3://a" } } } }
+  - name: a cluster that serves goes back in its own store
+    create: { objectStore: { url: "s3://a" } }
+    update: { restore: { from: { url: "s3://a" }, backup: friday } }
+    refused: only for a new cluster
   - { name: restore of two points, create: { restore: { from: { url: "s3://a" }, time: "2027-01-05T09:30:00Z", backup: friday } }, refused: not both }
   - { name: a standby takes over, create: { restore: { from: { url: "s3://a" }, follow: true } }, update: { takeOver: Promote } }
   - { name: a standby of one point, create: { restore: { from: { url: "s3://a" }, follow: true, backup: friday } }, refused: follows the newest point }

@@ -123,6 +123,8 @@ class Injector:
             self.stage.afterwards.pop()()
 
     def finish(self) -> None:
+        if self.store_faults:
+            self.store_faults.finish()
         if self.backup:
             self.backup.finish()
         if self.uses or self.protocols:

@@ -17,7 +17,9 @@ from stage import Stage
 # The cluster verifies its store once in 48 points, and a broker proves its store as often.
 VERIFICATION_S = 48
 # The newest point is also restored after other faults, once this time has passed.
-DRILL_INTERVAL_S = 150
+DRILL_INTERVAL_S = 120
+# A run has at least one restore for each such period.
+DRILL_INTERVAL_S_MAX = 240
 # The store's times are whole seconds, so an earlier change would look like the upload.
 AGE_S_MIN = 2
 VICTIMS = 3
@@ -27,7 +29,8 @@ class StoreFaults:
     def __init__(self, stage: Stage, store: Store) -> None:
         self.stage, self.store, self.admin = stage, store, stage.admin
         self.patience_s = self.admin.patience_s + 2 * VERIFICATION_S
-        self.drilled_at, self.drills = time.monotonic(), 0
+        self.began = self.drilled_at = time.monotonic()
+        self.drills = 0
         self.has_lost_objects = False
 
     def remove_objects(self) -> None:
@@ -73,6 +76,10 @@ class StoreFaults:
             raise Failure(f"the restored partitions end at {found}, and the cluster had {ends} before the point")
         self.drilled_at, self.drills = time.monotonic(), self.drills + 1
         print(f"restore {self.drills} of the newest point has {sum(found)} records", flush=True)
+
+    def finish(self) -> None:
+        if self.drills < (wanted := int((time.monotonic() - self.began) // DRILL_INTERVAL_S_MAX)):
+            raise Failure(f"the newest point was restored {self.drills} times, and not {wanted}")
 
     def _victims(self) -> list[str]:
         """Recent points and parcels. A slab may have the only copy of tiered records."""

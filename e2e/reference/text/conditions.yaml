@@ -330,7 +330,7 @@ BrokerCluster:
   Restored:
     meaning: Present only for a cluster that has or had `spec.restore`.
     "True":
-      Restored: The cluster serves the restored data. Or it started empty, because it recovers from its own store and that had no data.
+      Restored: The cluster serves the restored data. Or `spec.restore` names its own store, and it has not lost its data yet.
     "False":
       Restoring: The brokers lay out the data. The message has the progress.
       Following: The cluster is a standby.

@@ -169,6 +169,20 @@ class Points(Tiering):
         self.assertIn("is missing", self.await_repair()["last_damage"])
         self.check_restore()
 
+    def test_lost_points_are_replaced_while_the_controller_runs_and_after_its_start(self):
+        self.start({})
+        for is_killed in (False, True):
+            self.running.await_point()
+            self.running.await_point()
+            if is_killed:
+                self.running.kill()
+            for file in self.store.files("points")[:-2]:
+                file.unlink()
+            if is_killed:
+                self.running.start()
+            self.await_repair()
+        self.check_restore()
+
     def test_an_overwritten_parcel_is_found_before_a_backup_is_named(self):
         self.start(RARELY)
         for file in self.parcels:

@@ -54,7 +54,9 @@ class OtherClusters(Case):
         ended = millrace("restore", "fail-over", "--yes", "--admin", standby.running().address("ADMIN"))
         self.assertEqual(ended.returncode, 0, ended.stderr)
         self.assertRegex(ended.stderr, r"warning: the primary took a point \d+ s ago")
-        await_problem(standby, "both clusters may accept writes")
+        until("the warning", lambda: "both clusters may accept writes" in standby.millrace("restore", "status"))
+        # The operator would take a problem for a failback that waits.
+        self.assertIsNone(standby.restore_status()["problem"])
         self.assertRegex(standby.running().log.read_text(), "ERROR.*the former primary 'shop'")
         primary.millrace("restore", "hand-over")
-        until("the end of the problem", lambda: not standby.restore_status()["problem"])
+        until("the end of the warning", lambda: "warning" not in standby.restore_status())

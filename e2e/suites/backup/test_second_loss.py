@@ -51,6 +51,19 @@ class SecondLoss(Case):
         cluster.await_point()
         self.assertIn(cluster.status()["timeline"], cluster.millrace("restore", "cluster", store.location["url"], "--dry-run"))
 
+    def test_a_cluster_with_data_takes_the_keys_of_its_own_store(self):
+        store = self.folder()
+        cluster = self.backed_up(store)
+        cluster.topic("orders")
+        write_and_back_up(cluster, numbered(10))
+        with cluster.killed():
+            cluster.settings |= store.settings(FROM)
+        status = cluster.restore_status()
+        self.assertEqual((status["phase"], status["problem"]), ("finished", None))
+        lose_disks(cluster)
+        cluster.start()
+        self.assertEqual(cluster.values("orders"), numbered(10))
+
     def test_a_cluster_without_the_keys_names_the_backup_that_it_has_not_restored(self):
         store = self.folder()
         cluster = self.backed_up(store)

@@ -31,7 +31,9 @@ pub(super) fn report(pass: &mut Pass<'_>, view: &View) {
     }
     if let Some(seen) = &view.backup {
         pass.status.backup = Some(window(pass.status.backup.take(), seen));
-        if let Some(message) = &seen.unrestored {
+        if let Some(message) = &seen.unrestored
+            && matches!(pass.state, Some(Summary::Ready { .. }))
+        {
             pass.state = Some(Cause::new("StartedEmpty", message).stalled());
         }
     }

@@ -79,7 +79,8 @@ pub(super) fn report(pass: &mut Pass<'_>, view: &View) {
     // `standby` reports a cluster that waits for its failback.
     let fails_back = super::standby::follows(pass.object) && !is_under_way(&pass.status);
     let problem = view.restore.as_ref().and_then(|of| of.problem.as_deref());
-    let problem = problem.filter(|_| !fails_back);
+    let warning = view.restore.as_ref().and_then(|of| of.warning.as_deref());
+    let problem = problem.filter(|_| !fails_back).or(warning);
     let unsupported = unsupported(view).filter(|_| is_asked);
     if let Some(status) = &pass.status.restore {
         pass.findings.extend(findings(status, problem));
@@ -188,7 +189,8 @@ fn describe(status: &RestoreStatus, problem: Option<&str>) -> (&'static str, Str
         RestorePhase::Following => (FOLLOWING, "the cluster is a standby".to_owned()),
         RestorePhase::Finished if status.point.is_none() => (
             RESTORED,
-            "the cluster started empty, because its store had no data".to_owned(),
+            "the cluster started empty, and recovers from its store if it loses its data"
+                .to_owned(),
         ),
         RestorePhase::Held | RestorePhase::Finished => {
             (RESTORED, format!("the cluster was restored{point}"))

@@ -13,6 +13,7 @@ use super::conditions::is_annotated;
 use super::confinement::judge_uses;
 use super::guard::{CONFIRM, HELD};
 use super::ownership::Claim;
+use super::reach::is_standby;
 use super::reconcile::Outcome;
 use super::terminating::is_terminating;
 use super::{Cause, Declared, Declarer, OnlyIf, Removal, is_paused, keeps_objects, name_of};
@@ -86,7 +87,10 @@ impl<K: Declared> Declarer<K> {
         if Box::pin(is_terminating(&self.desk.client, namespace)).await? {
             return Ok(Verdict::Release(None));
         }
-        if let Some(why) = cluster.valid().and_then(keeps_objects) {
+        // A user that stayed would have its access again when the cluster opens.
+        let is_pending = |cluster: &&BrokerCluster| K::GRANTS_ACCESS && !is_standby(cluster);
+        let settled = cluster.valid().filter(|cluster| !is_pending(cluster));
+        if let Some(why) = settled.and_then(keeps_objects) {
             return retained(why);
         }
         let is_allowed = allows(&cluster, &name_of(object).0);

@@ -94,7 +94,7 @@ pub(crate) fn keeps_objects(cluster: &BrokerCluster) -> Option<&'static str> {
     }
 }
 
-fn is_standby(cluster: &BrokerCluster) -> bool {
+pub(super) fn is_standby(cluster: &BrokerCluster) -> bool {
     let restore = cluster.status.as_ref().and_then(|of| of.restore.as_ref());
     restore.is_some_and(|restore| restore.phase == RestorePhase::Following)
 }

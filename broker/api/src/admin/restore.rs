@@ -16,6 +16,9 @@ pub struct ClusterRestore {
     /// Why the restore does not advance, with the way out. The brokers keep trying.
     #[serde(default)]
     pub problem: Option<String>,
+    /// A danger that holds nothing back, such as a former primary that still runs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub warning: Option<String>,
     /// The restore's keys cause the problem.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub needs_edit: bool,

@@ -125,17 +125,16 @@ async fn verify_says_that_inherited_slabs_are_in_another_store() {
     let mut published = cluster.published.values();
     assert!(published.any(|of| of.inherited > 0 || of.object.timeline == old));
     let overview = cluster.timeline.overview().await.unwrap().unwrap();
-    let damage = async || cluster.timeline.verify(&overview).await.unwrap().damage;
-    assert_eq!(damage().await, []);
+    let verify = async || cluster.timeline.verify(&overview).await.unwrap();
+    let whole = verify().await;
+    assert!(whole.damage.is_empty() && whole.elsewhere.is_empty());
     for path in &paths {
         faulty.replace(path, None).await;
     }
-    let (damage, remark) = (damage().await, format!("{old}, which is in another store"));
-    let has_remark = |error: &Error| error.finding().contains(&remark);
-    assert!(
-        !damage.is_empty() && damage.iter().all(has_remark),
-        "{damage:?}"
-    );
+    let verified = verify().await;
+    assert_eq!(verified.damage, []);
+    assert_eq!(Vec::from_iter(verified.elsewhere), [old]);
+    assert_eq!(verified.runs.last().unwrap().verdict, Verdict::Dependent);
 }
 
 #[tokio::test]

@@ -163,7 +163,8 @@ impl Reservation<'_> {
         let _writer = self.jobs.tier_writers.acquire().await;
         let Published { manifest, tier } = self.published();
         let (tier, to) = (tier.ok_or(Error::Changed)?, self.slabs(target).await?);
-        match Box::pin(self.jobs.tiers.mend(tier, &to, &self.jobs.pauses())).await? {
+        let (level, pauses) = (self.jobs.metadata.image().level, self.jobs.pauses());
+        match Box::pin(self.jobs.tiers.mend(tier, level, &to, &pauses)).await? {
             Some(written) => self.publish(written, manifest, &to).await.map(drop),
             None => Ok(()),
         }

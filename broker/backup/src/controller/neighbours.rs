@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 
 use archive::Summary;
-use machine::metadata::image::Image;
 use tokio::time::sleep;
 use uuid::Uuid;
 
 use super::{Controller, Halt};
 use crate::clock;
+use crate::restore::starting_point;
 use crate::settings::{Schedule, millis};
 
 /// The store is listed once in so many intervals, which keeps the requests few beside those of the points.
@@ -19,7 +19,7 @@ const INTERVALS_PER_SECOND_LOOK: u32 = 3;
 impl Controller {
     /// Runs until it is dropped.
     pub(super) async fn watch_neighbours(&self, own: Uuid, schedule: &Schedule) -> Halt {
-        let mut newest = BTreeMap::new();
+        let (mut newest, mut blanks) = (BTreeMap::new(), BTreeMap::new());
         loop {
             let count = newest.len();
             // The writer reports a store that fails.
@@ -28,10 +28,8 @@ impl Controller {
                     "another cluster, '{}', writes timeline {} to this store, so a restore or a standby must name its timeline; give each cluster its own URL",
                     of.cluster_id, of.timeline
                 ));
-                let metadata = &self.backups.metadata;
-                let since_ms = clock::now_ms(metadata) - millis(schedule.window);
-                let earlier = unrestored(&metadata.image(), newest.values(), since_ms);
-                self.backups.verification.lock().unrestored = earlier;
+                let unrestored = self.unrestored(&newest, &mut blanks, schedule).await;
+                self.backups.verification.lock().unrestored = unrestored;
             }
             let intervals = match newest.len() > count {
                 true => INTERVALS_PER_SECOND_LOOK,
@@ -62,21 +60,37 @@ impl Controller {
         }
         Ok(growing)
     }
-}
 
-/// Names the backup of a cluster that ended after `since_ms`, and in whose place this one has started empty.
-fn unrestored<'a>(
-    image: &Image,
-    others: impl Iterator<Item = &'a Summary>,
-    since_ms: i64,
-) -> Option<String> {
-    let restore = &image.restore;
-    let has_keys = restore.cluster.is_some() || restore.has_started_empty;
-    let born_ms = image.origin.filter(|_| !has_keys)?.at_ms;
-    let earlier = others.filter(|of| (since_ms..born_ms).contains(&of.point.time_ms));
-    let last = earlier.max_by_key(|of| of.point.time_ms)?;
-    Some(format!(
-        "this cluster started empty, and its store has the backup of cluster '{}' in timeline {}; to get those data, create this cluster again with empty disks and restore that timeline; to go on without them, give this cluster another URL, or remove that timeline",
-        last.cluster_id, last.timeline
-    ))
+    /// Names the backup of a cluster that has ended within the window, and in whose place this one has started empty.
+    async fn unrestored(
+        &self,
+        newest: &BTreeMap<Uuid, Summary>,
+        blanks: &mut BTreeMap<Uuid, bool>,
+        schedule: &Schedule,
+    ) -> Option<String> {
+        let image = self.backups.metadata.image();
+        let has_keys = image.restore.cluster.is_some() || image.restore.has_started_empty;
+        let since_ms = clock::now_ms(&self.backups.metadata) - millis(schedule.window);
+        let ended = since_ms..image.origin.filter(|_| !has_keys)?.at_ms;
+        let mut earlier = Vec::from_iter(newest.values());
+        earlier.retain(|summary| ended.contains(&summary.point.time_ms));
+        earlier.sort_by_key(|summary| summary.point.time_ms);
+        for Summary {
+            timeline,
+            cluster_id,
+            ..
+        } in earlier.into_iter().rev()
+        {
+            if !blanks.contains_key(timeline) {
+                let is_blank = Box::pin(starting_point::is_blank(&self.store, *timeline));
+                blanks.insert(*timeline, is_blank.await);
+            }
+            if blanks.get(timeline) == Some(&false) {
+                return Some(format!(
+                    "this cluster started empty, and its store has the backup of cluster '{cluster_id}' in timeline {timeline}; to get those data, create this cluster again with empty disks and restore that timeline; to go on without them, give this cluster another URL, or remove that timeline"
+                ));
+            }
+        }
+        None
+    }
 }

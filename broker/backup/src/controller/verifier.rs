@@ -10,14 +10,14 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
-use api::admin::{BackupState, BackupStatus, NamedBackupState};
+use api::admin::{BackupState, BackupStatus};
 use archive::{Catalog, Inventory, Loss, Lost, Needed, Timeline};
 use futures::future::join_all;
 use machine::metadata::image::Image;
 use machine::metadata::restore::job::State;
 use model::BrokerId;
 use model::archive::{LogKey, ObjectName};
-use parking_lot::Mutex;
+use parking_lot::{Mutex, MutexGuard};
 use serde::{Deserialize, Serialize};
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep_until};
@@ -67,6 +67,8 @@ pub(super) struct Verifier<'a> {
     exchange: Mutex<Exchange>,
     /// The writer has repairs to make, or a point to name.
     pub(super) wants_point: Notify,
+    /// The writer has met damage.
+    pub(super) wants_round: Notify,
 }
 
 #[derive(Default)]
@@ -95,27 +97,45 @@ impl Verification {
         if is_fresh && self.damage.is_some() {
             (status.state, status.problem) = (BackupState::Failing, self.damage);
         }
-        let mut states = status.backups.iter().map(|backup| backup.state);
-        if status.problem.is_none() && states.any(|state| state == NamedBackupState::Pending) {
-            status.problem = self.failure;
-        }
-        status.problem = status.problem.take().or_else(|| self.unrestored.clone());
+        status.problem =
+            (status.problem.take().or(self.failure)).or_else(|| self.unrestored.clone());
         status.unrestored = self.unrestored;
     }
 }
 
+impl Controller {
+    /// Keeps the damage that the writer has met for the status and the alert.
+    pub(super) fn note_damage(&self, error: &archive::Error) {
+        if let Some(timeline) = error.timeline() {
+            let now_ms = clock::now_ms(&self.backups.metadata);
+            self.verification_of(timeline).last_damage = Some((finding(error), now_ms));
+        }
+    }
+
+    fn verification_of(&self, timeline: Uuid) -> MutexGuard<'_, Verification> {
+        let mut known = self.backups.verification.lock();
+        if known.timeline != timeline {
+            *known = Verification::default();
+            known.timeline = timeline;
+        }
+        known
+    }
+}
+
+fn finding(error: &archive::Error) -> String {
+    let object = error.object().unwrap_or_default();
+    format!("the object {object} is {}", error.finding())
+}
+
 impl<'a> Verifier<'a> {
     pub(super) fn new(controller: &'a Controller, timeline: Timeline) -> Self {
-        let mut known = controller.backups.verification.lock();
-        if known.timeline != timeline.id() {
-            *known = Verification::default();
-            known.timeline = timeline.id();
-        }
+        drop(controller.verification_of(timeline.id()));
         Self {
             controller,
             timeline,
             exchange: Mutex::default(),
             wants_point: Notify::new(),
+            wants_round: Notify::new(),
         }
     }
 
@@ -171,14 +191,15 @@ impl<'a> Verifier<'a> {
             };
             tokio::select! {
                 () = sleep_until(due) => {}
+                () = self.wants_round.notified(), if is_clean => {}
                 true = async { images.wait_for(is_asked).await.is_ok() } => {}
-                true = Box::pin(self.finds_damage(&mut inventory, &mut budget)), if is_clean => {}
+                true = Box::pin(self.sample_finds_damage(&mut inventory, &mut budget)), if is_clean => {}
             }
         }
     }
 
     /// Reads content for as long as the budget lasts.
-    async fn finds_damage(&self, inventory: &mut Inventory, budget: &mut Budget) -> bool {
+    async fn sample_finds_damage(&self, inventory: &mut Inventory, budget: &mut Budget) -> bool {
         let (metadata, store) = (&self.controller.backups.metadata, &self.controller.store);
         let pauses = yielding::pauses(metadata.background(), || false);
         let scope = self.scope(inventory);
@@ -223,7 +244,7 @@ impl<'a> Verifier<'a> {
         }
         let failure = losses.as_ref().err();
         backups.verification.lock().failure =
-            failure.map(|error| format!("a named backup waits for a verification: {error}"));
+            failure.map(|error| format!("the store cannot be verified: {error}"));
         match losses.as_deref() {
             Ok([]) => self.clear(&scope, began_ms),
             Ok(losses @ [first, ..]) => {
@@ -253,8 +274,7 @@ impl<'a> Verifier<'a> {
 
     fn report(&self, scope: &Scope, Loss { error, part }: &Loss, began_ms: i64) {
         self.exchange.lock().cleared_index = 0;
-        let object = error.object().unwrap_or_default();
-        let finding = format!("the object {object} is {}", error.finding());
+        let finding = finding(error);
         let name = |log: &LogKey| super::log_name(&scope.image, *log);
         let damage = match part {
             Lost::Slabs { log, .. } if scope.image.archive.tier_of(*log).is_some() => format!(

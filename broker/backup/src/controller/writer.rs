@@ -68,9 +68,17 @@ impl<'a> Writer<'a> {
         let (controller, token) = (ownership.controller, ownership.token);
         let timeline = ownership.acquire().await?;
         let last = ownership.last_point(&timeline).await?;
-        let catalog = match last {
-            Some(last) => Some(timeline.catalog(last.number).await?),
-            None => None,
+        let (catalog, changed_heads) = match last {
+            None => (None, 0),
+            Some(last) => match timeline.catalog(last.number).await {
+                // The next point is a checkpoint, and uploads each log again whose head was in the lost point.
+                Err(error) if error.is_damage() => {
+                    let point = timeline.point(last.number).await?;
+                    controller.note_damage(&error);
+                    (Some(Catalog::of(None, point)), usize::MAX)
+                }
+                catalog => (Some(catalog?), 0),
+            },
         };
         let verifier = Arc::new(Verifier::new(controller, timeline.clone()));
         if let Some(catalog) = &catalog {
@@ -83,7 +91,7 @@ impl<'a> Writer<'a> {
             schedule,
             timeline,
             token,
-            changed_heads: 0,
+            changed_heads,
             cut_index: 0,
             logged_ms: 0,
             lateness: Lateness::default(),
@@ -131,9 +139,15 @@ impl<'a> Writer<'a> {
     }
 
     async fn take_point(&mut self, oldest: Option<PointRef>) -> Result<(), Halt> {
-        if let Some(catalog) = &self.catalog {
+        if let Some(Catalog { summary, .. }) = &self.catalog
+            && let Err(error) = self.timeline.summary(summary.first_needed).await
+        {
+            if !error.is_damage() {
+                return Err(error.into());
+            }
             // Without this, points on top of an emptied bucket would look like a backup.
-            self.timeline.summary(catalog.summary.first_needed).await?;
+            self.timeline.summary(summary.point.number).await?;
+            self.verifier.wants_round.notify_one();
         }
         self.repair().await?;
         let (began, mut pause) = (Instant::now(), RETRY.0);

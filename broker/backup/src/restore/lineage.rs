@@ -16,7 +16,7 @@ pub(super) struct Lineage {
     pub(super) newest_ms: i64,
     /// The timelines of one cluster have the same. `None` if the metadata are damaged.
     origin: Option<Uuid>,
-    began_ms: i64,
+    pub(super) began_ms: i64,
     /// The timeline and the point from which the cluster was restored.
     parent: Option<(Uuid, PointRef)>,
     /// No client has left a trace.
@@ -74,6 +74,12 @@ pub(super) fn head(all: &[Lineage]) -> Option<Uuid> {
     heads.next().is_none().then_some(first.timeline)
 }
 
+/// The timeline with the newest point, if its metadata are damaged. Its restore names the damage, where a list of timelines would hide it.
+pub(super) fn damaged_last(all: &[Lineage]) -> Option<Uuid> {
+    let last = all.iter().max_by_key(|lineage| lineage.newest_ms)?;
+    last.origin.is_none().then_some(last.timeline)
+}
+
 /// The newest of the `own` timelines that began from this point, or that descend from one that did.
 pub(super) fn grown_from(start: (Uuid, PointRef), own: &[Lineage]) -> Option<&Lineage> {
     let children = own.iter().filter(|lineage| lineage.parent == Some(start));
@@ -105,6 +111,12 @@ pub(super) fn ahead_of<'a>(
     };
     let ahead = own.iter().filter(is_ahead);
     ahead.max_by_key(|lineage| lineage.newest_ms)
+}
+
+/// One of the `own` timelines that is newer than the start, and whose damaged metadata do not tell whether it descends from there.
+pub(super) fn undecided(start: Uuid, start_ms: i64, own: &[Lineage]) -> Option<&Lineage> {
+    let mut unknown = own.iter().filter(|lineage| lineage.origin.is_none());
+    unknown.find(|lineage| lineage.timeline != start && lineage.newest_ms > start_ms)
 }
 
 /// The timelines of `seeds`, and of each `candidate` for which `is_linked(candidate, member)` holds.

@@ -27,17 +27,16 @@ pub(super) struct SlabCopy<'a> {
 impl SlabCopy<'_> {
     /// The same records, as a partition of `topic`.
     pub(super) async fn partition(&self, old: Stored, topic: TopicId) -> Result<Stored, Trouble> {
-        let mut slabs = Vec::new();
-        for slab in self.from.manifest(&old.manifest).await?.slabs {
-            if slab.to > old.start.0 {
-                slabs.push(self.slab(slab).await?);
-            }
-        }
         let partition = TopicPartition {
             topic,
             ..old.partition
         };
-        let log = LogKey::Partition(partition);
+        let (log, mut slabs) = (LogKey::Partition(partition), Vec::new());
+        for slab in self.from.manifest(&old.manifest).await?.slabs {
+            if slab.to > old.start.0 {
+                slabs.push(self.slab(slab, log).await?);
+            }
+        }
         Ok(Stored {
             partition,
             start: old.start,
@@ -45,7 +44,7 @@ impl SlabCopy<'_> {
         })
     }
 
-    async fn slab(&self, slab: Slab) -> Result<Slab, Trouble> {
+    async fn slab(&self, slab: Slab, log: LogKey) -> Result<Slab, Trouble> {
         let footer = self.from.footer(&slab).await?;
         // A producer that still runs begins a new sequence in the new topic.
         let extra = Extra {
@@ -58,13 +57,17 @@ impl SlabCopy<'_> {
             async move { stores.block(&slab, &block).await }
         };
         let chunks = stream::iter(footer.blocks).map(read);
-        let (mut chunks, mut writer) = (chunks.buffered(BLOCKS_AHEAD).boxed(), self.to.begin());
+        let (mut chunks, mut writer) = (
+            chunks.buffered(BLOCKS_AHEAD).boxed(),
+            self.to.begin_for(Some(log)),
+        );
         while let Some(chunk) = chunks.try_next().await? {
             let bytes = chunk.bytes.len() as u64;
             writer.put(chunk).await?;
             (self.tracked).edit(|of| (of.slab_bytes, of.problem) = (of.slab_bytes + bytes, None));
         }
         Ok(Slab {
+            to: slab.to,
             waits_from: slab.waits_from,
             ..writer.finish(slab.epoch, extra.encode()).await?
         })

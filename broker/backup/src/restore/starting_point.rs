@@ -28,6 +28,7 @@ pub(super) async fn choose(settings: &Settings, store: &Store) -> Result<Option<
         true => lineage::ahead_of(timeline, &source, &own),
         false => lineage::grown_from((timeline, point), &own),
     };
+    let ahead = ahead.or_else(|| lineage::undecided(timeline, point.time_ms, &own));
     refuse(settings, ahead).map(|()| Some(catalog))
 }
 
@@ -51,7 +52,12 @@ pub(super) async fn check_primary(
         return Ok(());
     }
     let source = lineages(store).await?;
-    refuse(settings, lineage::ahead_of(timeline, &source, &own))
+    let undecided = || {
+        let primary = source.iter().find(|lineage| lineage.timeline == timeline)?;
+        lineage::undecided(timeline, primary.began_ms, &own)
+    };
+    let ahead = lineage::ahead_of(timeline, &source, &own);
+    refuse(settings, ahead.or_else(undecided))
 }
 
 async fn select_among(
@@ -60,7 +66,7 @@ async fn select_among(
     source: &[Lineage],
 ) -> Result<Catalog, Trouble> {
     let selector = Selector {
-        timeline: selector.timeline.or_else(|| lineage::head(source)),
+        timeline: (selector.timeline.or_else(|| lineage::head(source))).or_else(|| lineage::damaged_last(source)),
         at: selector.at.clone(),
     };
     Ok(store.select(&selector).await?)
@@ -96,26 +102,35 @@ async fn own_lineages(settings: &Settings) -> Result<Vec<Lineage>, Trouble> {
     })
 }
 
-/// Damage in one timeline does not prevent the restore of another.
+/// Whether no client has left a trace in the newest point of this timeline.
+pub(crate) async fn is_blank(store: &Store, timeline: Uuid) -> bool {
+    let found = lineage_of(store, timeline).await;
+    found.is_ok_and(|lineage| lineage.is_some_and(|lineage| lineage.is_blank))
+}
+
 async fn lineages(store: &Store) -> Result<Vec<Lineage>, Trouble> {
     let mut all = Vec::new();
     for id in store.timelines().await? {
-        let mut newest_ms = 0;
-        let image = async {
-            let timeline = store.timeline(id);
-            let Some(newest) = timeline.overview().await?.and_then(|of| of.window.newest) else {
-                return Ok(None);
-            };
-            newest_ms = newest.time_ms;
-            let catalog = Arc::new(timeline.catalog(newest.number).await?);
-            contents::image(store, &catalog).await.map(Some)
-        };
-        match image.await {
-            Ok(None) => {}
-            Ok(Some(image)) => all.push(Lineage::new(id, newest_ms, Some(&image))),
-            Err(Trouble::Damage(_)) => all.push(Lineage::new(id, newest_ms, None)),
-            Err(trouble) => return Err(trouble),
-        }
+        all.extend(lineage_of(store, id).await?);
     }
     Ok(all)
+}
+
+/// Damage in one timeline does not prevent the restore of another.
+async fn lineage_of(store: &Store, id: Uuid) -> Result<Option<Lineage>, Trouble> {
+    let mut newest_ms = 0;
+    let image = async {
+        let timeline = store.timeline(id);
+        let Some(newest) = timeline.overview().await?.and_then(|of| of.window.newest) else {
+            return Ok(None);
+        };
+        newest_ms = newest.time_ms;
+        let catalog = Arc::new(timeline.catalog(newest.number).await?);
+        contents::image(store, &catalog).await.map(Some)
+    };
+    match image.await {
+        Ok(image) => Ok(image.map(|image| Lineage::new(id, newest_ms, Some(&image)))),
+        Err(Trouble::Damage(_)) => Ok(Some(Lineage::new(id, newest_ms, None))),
+        Err(trouble) => Err(trouble),
+    }
 }

@@ -50,8 +50,7 @@ pub(super) fn cluster(
     }
     let mut shown = restore(image, settings, reports);
     standby::view::note_take_over(&mut shown, image);
-    let former_primary = || reports.values().find_map(|of| of.former_primary.clone());
-    shown.problem = shown.problem.or_else(former_primary);
+    shown.warning = reports.values().find_map(|of| of.former_primary.clone());
     if let Some(archive::At::Time(asked_ms)) = settings.map(|settings| &settings.selector.at)
         && let Some(point) = &shown.point
         && let Some(warning) = crate::distance_warning(*asked_ms, point.time_ms)
@@ -84,9 +83,9 @@ fn restore(image: &Image, settings: Option<&Settings>, reports: &Reports) -> Clu
             RestorePhase::None,
             "the cluster was not restored".to_owned(),
         ),
-        Some(store) if settings.is_some_and(|of| has_started_empty(image, of)) => (
+        Some(store) if settings.is_some_and(|of| awaits_loss(image, of)) => (
             RestorePhase::Finished,
-            format!("the cluster started empty, because {store} had no data to restore"),
+            format!("the cluster started empty, and recovers from {store} if it loses its data"),
         ),
         Some(store) if image.is_blank() => (
             RestorePhase::Preparing,
@@ -109,6 +108,7 @@ fn restore(image: &Image, settings: Option<&Settings>, reports: &Reports) -> Clu
     let needs_edit = |of: &Report| of.needs_edit && of.problem.is_some() && of.problem == problem;
     ClusterRestore {
         id: None,
+        warning: None,
         phase,
         message,
         needs_edit: reports.values().any(needs_edit),
@@ -121,9 +121,9 @@ fn restore(image: &Image, settings: Option<&Settings>, reports: &Reports) -> Clu
     }
 }
 
-/// Other keys than those of its first day are ignored, as in any cluster with data.
-pub(super) fn has_started_empty(image: &Image, settings: &Settings) -> bool {
-    image.restore.has_started_empty && settings.recovers_itself()
+/// The keys name the cluster's own store, and have nothing to do yet. A cluster with data ignores any other keys.
+pub(super) fn awaits_loss(image: &Image, settings: &Settings) -> bool {
+    settings.recovers_itself() && (image.restore.has_started_empty || !image.is_blank())
 }
 
 pub(super) fn keyless(keyed: BrokerId) -> String {
@@ -148,6 +148,7 @@ fn attempted(attempt: &Attempt, settings: Option<&Settings>, reports: &Reports) 
     let (time, total) = (time(attempt.source.point.time_ms), attempt.bytes);
     let mut shown = ClusterRestore {
         id: Some(attempt.id.to_string()),
+        warning: None,
         needs_edit: false,
         phase: RestorePhase::Finished,
         message: format!("the cluster was restored to {time}"),

@@ -32,7 +32,8 @@
 //! From it on, shards count the records that a feed skips, jobs store their positions, and share groups store their stopped keys and their deletion.
 //! Level 11 also has the mandates of fed queues and of jobs ([`super::security::Mandate`]).
 //! Level 11 also restores an object under its old name as the [`super::restore::original`].
-//! Level 11 also lets a cluster with the keys of a restore start empty.
+//! Level 11 also lets a cluster with the keys of a restore start empty, and a mirror follow again after a forced recovery.
+//! From it on, the times of points may go back, brokers prove their store, and an entry of a manifest may end inside its slab.
 //! From level 11 on, compaction also purges tombstones and markers while a replica is outside the ISR.
 //!
 //! A new cluster is at the newest level from its first broker on, as Kafka formats them.

@@ -71,7 +71,7 @@ impl Failure {
     pub(super) fn hole(offsets: Range<Offset>) -> Self {
         let (from, last, end) = (offsets.start, offsets.end.0 - 1, offsets.end);
         let why = format!(
-            "the offsets {from} to {last} are neither in the object store nor on this broker: delete the records before offset {end}"
+            "the offsets {from} to {last} are neither in the object store nor on this broker: {GIVING_UP} {end}"
         );
         Self {
             why,

@@ -26,9 +26,9 @@ pub(crate) struct Args {
 enum Verb {
     /// Show the restore of the cluster, and the restores of topics and queues
     Status,
-    /// Bring a topic back from the cluster's backup, under a new name
+    /// Bring a topic back from the cluster's backup, under a free name
     Topic(job::Order),
-    /// Bring a queue or a stream back from the cluster's backup, under a new name
+    /// Bring a queue or a stream back from the cluster's backup, under a free name
     Queue {
         #[command(flatten)]
         order: job::Order,
@@ -182,7 +182,10 @@ async fn status(admin: &Admin, format: Format) -> Result<()> {
             },
         );
     }
-    let lines = [cluster.message].into_iter().chain(cluster.problem);
+    let lines = [cluster.message]
+        .into_iter()
+        .chain(cluster.problem)
+        .chain(cluster.warning);
     for line in lines.chain(source.map(|of| of.sentence())) {
         done(format, &(), &line)?;
     }

@@ -8,6 +8,7 @@ use crate::cluster::validated::tests::validated;
 fn seen(phase: admin::RestorePhase, problem: Option<&str>) -> ClusterRestore {
     ClusterRestore {
         id: Some("r1".to_owned()),
+        warning: None,
         needs_edit: false,
         phase,
         message: String::new(),
@@ -36,7 +37,9 @@ fn the_conditions_tell_the_progress_the_problem_and_the_hold() {
     assert!(held.starts_with("RestoreHeld=Some(true)") && held.contains("finishRestore to r1"));
     assert_eq!(
         told(admin::RestorePhase::Finished, None),
-        ["Restored=Some(true) Restored: the cluster started empty, because its store had no data"]
+        [
+            "Restored=Some(true) Restored: the cluster started empty, and recovers from its store if it loses its data"
+        ]
     );
 }
 

@@ -119,3 +119,12 @@ fn a_site_follows_the_cluster_that_has_taken_over_from_it() {
     assert_eq!(ahead(2, &west, &east[..1]), None);
     assert_eq!(ahead(2, &west, &east), Some(3));
 }
+
+#[test]
+fn a_newer_timeline_with_damaged_metadata_may_descend_from_the_start() {
+    let own = [Lineage::new(Uuid::max(), 20, None)];
+    assert_eq!(undecided(Uuid::nil(), 10, &own), own.first());
+    assert_eq!(undecided(Uuid::nil(), 30, &own), None);
+    assert_eq!(undecided(Uuid::max(), 10, &own), None);
+    assert_eq!(damaged_last(&own), Some(Uuid::max()));
+}

@@ -46,6 +46,7 @@ pub(in crate::restore) fn standby(
     let of_clock = || crate::clock::disagreement(step?.source.point.time_ms, now_ms);
     ClusterRestore {
         id: None,
+        warning: None,
         needs_edit: false,
         phase,
         message,

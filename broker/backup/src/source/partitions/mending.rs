@@ -11,6 +11,7 @@ use broker_partition::tier::footer::Extra;
 use broker_partition::tier::{Check, Cursor, Summary};
 use bytes::{Bytes, BytesMut};
 use futures::{StreamExt, stream};
+use machine::metadata::feature::Level;
 use machine::metadata::tier::Tier;
 use model::archive::{LogKey, ManifestRef};
 use model::batch::txn::Aborted;
@@ -20,6 +21,7 @@ use super::chunks::{Chunks, Preceded};
 use super::resume::History;
 use super::slabs::{BLOCK_BYTES, Job};
 use super::tiered::{Tiers, retained};
+use crate::protocol::CHECKS_LEVEL;
 use crate::source::{Consolidated, Error, SLAB_BYTES};
 
 /// Blocks that a check reads at once.
@@ -36,6 +38,8 @@ struct Mending<'a> {
     /// The start of the tier.
     start: Offset,
     history: History,
+    /// Brokers of lower levels read a slab to the end of its footer, whatever its entry says.
+    may_shorten: bool,
 }
 
 impl Tiers {
@@ -55,6 +59,10 @@ impl Tiers {
             let slabs = listed.slabs.iter();
             for slab in slabs.filter(|slab| overlaps(&check.offsets, slab.from, slab.to)) {
                 self.read_back(slab, check, pauses).await?;
+                // A long backlog frees the disk as it goes.
+                if Offset(slab.to) < check.offsets.end {
+                    replica.pass_check(Offset(slab.to));
+                }
             }
             Ok(())
         };
@@ -90,6 +98,7 @@ impl Tiers {
     pub(crate) async fn mend(
         &self,
         (partition, tier): (TopicPartition, Tier),
+        level: Level,
         to: &Slabs,
         pauses: &Pauses,
     ) -> Result<Option<Consolidated>, Error> {
@@ -108,6 +117,7 @@ impl Tiers {
             job,
             start: tier.start,
             history: History { epochs, start },
+            may_shorten: level >= CHECKS_LEVEL,
         };
         let slabs = match sound(self.stores().manifest(&manifest).await)? {
             Some(listed) => mending.slabs(&listed.slabs, pauses).await?,
@@ -191,7 +201,7 @@ impl Mending<'_> {
                 return Ok(Some(vec![rebuilt]));
             }
         }
-        if lost.end <= local.start {
+        if lost.end <= local.start || (local.start > needed_from && !self.may_shorten) {
             return Ok(None);
         }
         let only_copy = (local.start > needed_from).then_some(Slab {

@@ -78,7 +78,7 @@ pub(super) async fn run(flags: &Flags, format: Format) -> Result<()> {
     let damaged: usize = report.timelines.iter().map(|one| one.damage.len()).sum();
     ensure!(
         damaged == 0,
-        "the backup has {}; put each back from a copy of the store; a running cluster uploads again what its brokers still have, and millrace backup status says if it needs a new timeline for that",
+        "the backup has {}; put each back from a copy of the store, or use a point that is restorable; a running cluster replaces the objects of its newest point, as millrace backup status shows",
         counted(damaged as u64, "missing or damaged object")
     );
     for one in &report.timelines {

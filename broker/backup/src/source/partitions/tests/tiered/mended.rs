@@ -6,6 +6,7 @@ use std::time::Duration;
 use broker_partition::tier::footer::Extra;
 
 use super::*;
+use crate::protocol::CHECKS_LEVEL;
 
 impl Rig {
     /// Notes the damage of one slab, and returns the ranges of the next manifest.
@@ -21,7 +22,7 @@ impl Rig {
             manifest: Some(to.manifest(&Manifest { log, slabs }).await.unwrap()),
         };
         let pauses: archive::Pauses = Arc::new(|_| Duration::ZERO);
-        let mended = Box::pin(tiers.mend((PARTITION, tier), &to, &pauses));
+        let mended = Box::pin(tiers.mend((PARTITION, tier), CHECKS_LEVEL, &to, &pauses));
         *self.slabs() = mended.await.unwrap()?.slabs;
         Some(self.slabs().iter().map(|of| (of.from, of.to)).collect())
     }
