@@ -5481,8 +5481,9 @@ spec:
             || (has(oldSelf.status) && has(oldSelf.status.storage) && !quantity(string(self.spec.storage.size)).isLessThan(quantity(string(oldSelf.status.storage.size))))'
         - fieldPath: .spec.restore
           message: 'restore is only for a new cluster, and cannot change once that
-            serves: create another BrokerCluster, or use a Restore. To become a standby,
-            a cluster needs restore.follow, either handOver or restore.discard, and
+            serves: create another BrokerCluster, or use a Restore. Any cluster may
+            name its own objectStore in restore.from alone. To become a standby, a
+            cluster needs restore.follow, either handOver or restore.discard, and
             no takeOver'
           rule: '!has(self.spec.restore) || (has(oldSelf.spec.restore) && self.spec.restore
             == oldSelf.spec.restore) || ((has(oldSelf.status) && has(oldSelf.status.restore))
@@ -5490,7 +5491,11 @@ spec:
             || (has(self.spec.restore.follow) && self.spec.restore.follow && !has(self.spec.takeOver)
             && ((has(self.spec.handOver) && self.spec.handOver) || (has(self.spec.restore.discard)
             && self.spec.restore.discard) || (has(oldSelf.status) && has(oldSelf.status.restore)
-            && oldSelf.status.restore.phase == ''Following'')))'
+            && oldSelf.status.restore.phase == ''Following''))) || (has(self.spec.objectStore)
+            && self.spec.restore.from.url == self.spec.objectStore.url && !has(self.spec.restore.time)
+            && !has(self.spec.restore.backup) && !has(self.spec.restore.timeline)
+            && !has(self.spec.restore.follow) && !(has(oldSelf.status) && has(oldSelf.status.restore)
+            && oldSelf.status.restore.phase == ''Following''))'
         - fieldPath: .spec.restore
           message: 'a standby needs restore: set takeOver first, and remove both once
             the cluster has taken over'
@@ -8542,8 +8547,9 @@ spec:
             || (has(oldSelf.status) && has(oldSelf.status.storage) && !quantity(string(self.spec.storage.size)).isLessThan(quantity(string(oldSelf.status.storage.size))))'
         - fieldPath: .spec.restore
           message: 'restore is only for a new cluster, and cannot change once that
-            serves: create another BrokerCluster, or use a Restore. To become a standby,
-            a cluster needs restore.follow, either handOver or restore.discard, and
+            serves: create another BrokerCluster, or use a Restore. Any cluster may
+            name its own objectStore in restore.from alone. To become a standby, a
+            cluster needs restore.follow, either handOver or restore.discard, and
             no takeOver'
           rule: '!has(self.spec.restore) || (has(oldSelf.spec.restore) && self.spec.restore
             == oldSelf.spec.restore) || ((has(oldSelf.status) && has(oldSelf.status.restore))
@@ -8551,7 +8557,11 @@ spec:
             || (has(self.spec.restore.follow) && self.spec.restore.follow && !has(self.spec.takeOver)
             && ((has(self.spec.handOver) && self.spec.handOver) || (has(self.spec.restore.discard)
             && self.spec.restore.discard) || (has(oldSelf.status) && has(oldSelf.status.restore)
-            && oldSelf.status.restore.phase == ''Following'')))'
+            && oldSelf.status.restore.phase == ''Following''))) || (has(self.spec.objectStore)
+            && self.spec.restore.from.url == self.spec.objectStore.url && !has(self.spec.restore.time)
+            && !has(self.spec.restore.backup) && !has(self.spec.restore.timeline)
+            && !has(self.spec.restore.follow) && !(has(oldSelf.status) && has(oldSelf.status.restore)
+            && oldSelf.status.restore.phase == ''Following''))'
         - fieldPath: .spec.restore
           message: 'a standby needs restore: set takeOver first, and remove both once
             the cluster has taken over'

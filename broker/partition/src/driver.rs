@@ -133,6 +133,10 @@ struct Driver {
     tiers: HashMap<TopicPartition, Tier>,
     /// The open replicas that are tiered, or whose topic asks for that.
     maintained: BTreeSet<TopicPartition>,
+    /// Tiered replicas that may delete the records which were just read back from the store.
+    checked: BTreeSet<TopicPartition>,
+    /// No cleaning begins before this time.
+    rests_until_ms: i64,
     maintain_at_ms: i64,
 }
 
@@ -164,6 +168,8 @@ pub(super) fn start(context: Arc<Context>, mailbox: Mailbox, number: usize) -> s
         has_kept: false,
         tiers: HashMap::new(),
         maintained: BTreeSet::new(),
+        checked: BTreeSet::new(),
+        rests_until_ms: 0,
         maintain_at_ms: i64::MAX,
     };
     threads::spawn(format!("partition-{number}"), move || driver.run())
@@ -209,7 +215,7 @@ impl Driver {
                 settings,
             } => self.assign(partition, &topic, membership, settings, now_ms),
             Job::Tier { partition, tier } => self.set_tier(partition, tier, now_ms),
-            Job::Checked { partition, end } => self.pass_check(partition, end, now_ms),
+            Job::Checked { partition, end } => self.pass_check(partition, end),
             Job::Inherit {
                 partition,
                 older,
@@ -311,9 +317,7 @@ impl Driver {
                 partition,
                 stop,
                 outcome,
-            } => self.with(partition, |hosted| {
-                hosted.compacted(&stop, outcome, now_ms);
-            }),
+            } => self.compacted(partition, |hosted| hosted.compacted(&stop, outcome, now_ms)),
             Job::Suspected { partition, offset } => self.suspected(partition, offset),
             Job::Scrubbed {
                 partition,

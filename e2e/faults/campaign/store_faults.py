@@ -61,7 +61,7 @@ class StoreFaults:
 
         def is_unverified() -> bool:
             status = self.admin.get("backup")
-            return status["state"] != "current" or min(status.get("verified_ms", 0), status["newest_whole"]["time_ms"]) <= since_ms
+            return bool(status["state"] != "current" or min(status.get("verified_ms", 0), status["newest_whole"]["time_ms"]) <= since_ms)
 
         await_zero("a verification after the fault", self.patience_s, is_unverified)
         keys = dict(key.split("=", 1) for key in self.store.keys("millrace.restore"))
@@ -90,7 +90,7 @@ class StoreFaults:
             return sorted({path for path in uploads if "/points/" in path or is_parcel(path)})
 
         await_zero("uploads", self.patience_s, lambda: max(0, VICTIMS - len(candidates())))
-        victims = self.stage.dice.sample(candidates(), VICTIMS)
+        victims: list[str] = self.stage.dice.sample(candidates(), VICTIMS)
         print("the store loses", *(path.split("/", 4)[4] for path in victims), flush=True)
         return victims
 

@@ -136,6 +136,31 @@ class Tiers(Tiering):
         topic.cluster.await_status("the named backup", lambda status: (status["state"], status["backups"][0]["state"]) == ("current", "ready"))
 
 
+class AbsentLeader(Tiering):
+    def test_a_damaged_log_without_a_leader_is_not_made_empty(self):
+        store = self.folder()
+        cluster = self.backed_up(store, 3, RARELY)
+        home = (cluster.answer("cluster")["controller"] + 1) % 3
+        topic = Topic(cluster).create({}, [home])
+        for first in (0, 5):
+            topic.write(first, first + 5)
+            cluster.millrace("backup", "create", f"up-to-{first}", "--wait")
+        standby = self.restored(store, settings={"millrace.restore.follow": "true"})
+        cluster.kill(home)
+        for file in holders(store.files("objects"), value(7)):
+            file.unlink()
+        cluster.millrace("backup", "create", "later")
+        status = cluster.await_status("a point without the leader", lambda status: status["newest"] != status["newest_whole"])
+        self.assertEqual((status["state"], status["behind"]), ("failing", ["partition events-0"]))
+        until("the standby's step", lambda: standby.restore_status()["point"]["number"] >= status["newest"]["number"])
+        standby.millrace("restore", "fail-over")
+        self.assertEqual(Topic(standby).read(), list(range(10)))
+
+        cluster.start(home)
+        cluster.await_status("the named backup", lambda status: any((one["name"], one["state"]) == ("later", "ready") for one in status["backups"]))
+        self.assertEqual(Topic(self.restored(store, backup="later")).read(), list(range(10)))
+
+
 class Points(Tiering):
     def start(self, settings):
         self.store = self.folder()

@@ -33,6 +33,8 @@ pub(super) struct Cut {
 
 pub(super) struct Draft<'a> {
     before: Option<&'a Catalog>,
+    /// The store has lost a part of these logs. They are uploaded anew, and keep their old heads until then.
+    broken: &'a BTreeSet<LogKey>,
     schedule: &'a Schedule,
     point: PointRef,
     upload_ms: i64,
@@ -86,7 +88,12 @@ impl Cut {
 }
 
 impl<'a> Draft<'a> {
-    pub(super) fn new(before: Option<&'a Catalog>, cut: Cut, schedule: &'a Schedule) -> Self {
+    pub(super) fn new(
+        before: Option<&'a Catalog>,
+        broken: &'a BTreeSet<LogKey>,
+        cut: Cut,
+        schedule: &'a Schedule,
+    ) -> Self {
         let last = before.map(|before| before.summary.point);
         let point = PointRef {
             number: last.map_or(1, |last| last.number + 1),
@@ -94,6 +101,7 @@ impl<'a> Draft<'a> {
         };
         let mut draft = Self {
             before,
+            broken,
             schedule,
             point,
             upload_ms: cut.metadata_ms.max(point.time_ms),
@@ -133,7 +141,7 @@ impl<'a> Draft<'a> {
 
     fn note(&mut self, broker: BrokerId, position: Position, leader_epoch: Option<Epoch>) {
         let key = position.log;
-        let (before, manifest) = (self.head_before(key), self.manifest(key));
+        let (before, manifest) = (self.head_to_continue(key), self.manifest(key));
         let tier = self.image.archive.tier_of(key);
         let Some(position) = partitions::at_cut(position, tier) else {
             return;
@@ -164,6 +172,11 @@ impl<'a> Draft<'a> {
         self.before?.heads.get(&log)
     }
 
+    fn head_to_continue(&self, log: LogKey) -> Option<&'a Head> {
+        self.head_before(log)
+            .filter(|_| !self.broken.contains(&log))
+    }
+
     fn manifest(&self, log: LogKey) -> Option<ManifestRef> {
         self.image.archive.manifests.get(&log).copied()
     }
@@ -175,7 +188,7 @@ impl<'a> Draft<'a> {
             if let Some((broker, position)) = &log.noted {
                 tasks.entry(*broker).or_default().push(Task {
                     position: position.clone(),
-                    head: self.head_before(*key).cloned(),
+                    head: self.head_to_continue(*key).cloned(),
                     manifest: self.manifest(*key),
                     is_tiered: self.image.archive.tier_of(*key).is_some(),
                 });
@@ -191,7 +204,7 @@ impl<'a> Draft<'a> {
             *sizes.entry(piece.log).or_default() += u64::from(piece.extent.len);
         }
         for (key, covered) in uploaded.covered {
-            let (before, manifest) = (self.head_before(key), self.manifest(key));
+            let (before, manifest) = (self.head_to_continue(key), self.manifest(key));
             let upload = (covered, sizes.get(&key).copied().unwrap_or(0));
             if let Some(log) = self.logs.get_mut(&key)
                 && let Some((_, position)) = &log.noted
@@ -217,6 +230,18 @@ impl<'a> Draft<'a> {
         let accepted = last.into_iter().flat_map(|last| &last.behind);
         let accepted: BTreeSet<LogKey> = accepted.map(|(log, _)| *log).collect();
         self.behind().any(|log| !accepted.contains(&log))
+    }
+
+    /// Whether a restorable point would make a log empty, because it is behind and has no complete head.
+    pub(super) fn would_empty(&self) -> bool {
+        let mut heads = self.behind().map(|log| self.head_before(log));
+        heads.any(|head| !head.is_some_and(Head::is_complete))
+    }
+
+    /// The broken logs that this point has not uploaded.
+    pub(super) fn still_broken(&self) -> BTreeSet<LogKey> {
+        let behind = self.behind();
+        behind.filter(|log| self.broken.contains(log)).collect()
     }
 
     /// The other logs mean nothing without the metadata of the same instant.

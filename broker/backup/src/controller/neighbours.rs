@@ -69,9 +69,9 @@ impl Controller {
         schedule: &Schedule,
     ) -> Option<String> {
         let image = self.backups.metadata.image();
-        let has_keys = image.restore.cluster.is_some() || image.restore.has_started_empty;
+        let was_restored = image.restore.cluster.is_some();
         let since_ms = clock::now_ms(&self.backups.metadata) - millis(schedule.window);
-        let ended = since_ms..image.origin.filter(|_| !has_keys)?.at_ms;
+        let ended = since_ms..image.origin.filter(|_| !was_restored)?.at_ms;
         let mut earlier = Vec::from_iter(newest.values());
         earlier.retain(|summary| ended.contains(&summary.point.time_ms));
         earlier.sort_by_key(|summary| summary.point.time_ms);

@@ -19,7 +19,7 @@ use model::BrokerId;
 use model::archive::{LogKey, ObjectName};
 use parking_lot::{Mutex, MutexGuard};
 use serde::{Deserialize, Serialize};
-use tokio::sync::Notify;
+use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep_until};
 use uuid::Uuid;
 
@@ -65,6 +65,8 @@ pub(super) struct Verifier<'a> {
     controller: &'a Controller,
     timeline: Timeline,
     exchange: Mutex<Exchange>,
+    /// The index of the metadata at the beginning of the last round that has ended.
+    round_index: watch::Sender<u64>,
     /// The writer has repairs to make, or a point to name.
     pub(super) wants_point: Notify,
     /// The writer has met damage.
@@ -134,6 +136,7 @@ impl<'a> Verifier<'a> {
             controller,
             timeline,
             exchange: Mutex::default(),
+            round_index: watch::Sender::default(),
             wants_point: Notify::new(),
             wants_round: Notify::new(),
         }
@@ -152,6 +155,12 @@ impl<'a> Verifier<'a> {
 
     pub(super) fn take_repairs(&self) -> Option<Repairs> {
         self.exchange.lock().repairs.take()
+    }
+
+    /// Returns when a round that began at the entry `asked` of the metadata or later has ended.
+    pub(super) async fn await_round(&self, asked: u64) {
+        let mut rounds = self.round_index.subscribe();
+        drop(rounds.wait_for(|index| asked <= *index).await);
     }
 
     /// Whether a round has found every object since the entry `asked` of the metadata.
@@ -174,6 +183,7 @@ impl<'a> Verifier<'a> {
             let reasons: Vec<&str> = new.map(|(_, reason)| reason.as_str()).collect();
             budget.earn(store.counts().requests);
             let is_clean = Box::pin(self.round(&mut inventory, &reasons)).await;
+            self.round_index.send_replace(image.index);
             budget.spend(store.counts().requests);
             let due = match is_clean {
                 true => began + period,

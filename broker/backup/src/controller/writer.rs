@@ -1,5 +1,6 @@
 //! One controller's points in one timeline.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -8,7 +9,7 @@ use machine::metadata::image::Image;
 use machine::metadata::restore::handover::{Handover, Phase, Request};
 use model::archive::{LogKey, NamedPoint, PointRef};
 use parking_lot::Mutex;
-use tokio::time::{Instant, sleep, timeout_at};
+use tokio::time::{Instant, sleep, timeout, timeout_at};
 use uuid::Uuid;
 
 use super::attempt::Attempt;
@@ -28,6 +29,8 @@ const RETRY: (Duration, Duration) = (Duration::from_millis(50), Duration::from_s
 const UNFINISHED_INTERVAL: Duration = Duration::from_secs(10);
 /// A point's deadlines count from at most so far beyond the time in the metadata's log.
 pub(super) const UNLOGGED_MS_MAX: i64 = 300_000;
+/// A named point is cut at once, and then waits this long for the verification. Otherwise a later point gets the name.
+const VERIFICATION_WAIT: Duration = Duration::from_secs(5);
 
 pub(super) struct Writer<'a> {
     controller: &'a Controller,
@@ -36,6 +39,10 @@ pub(super) struct Writer<'a> {
     pub(super) verifier: Arc<Verifier<'a>>,
     /// The first point after the last repair.
     repaired_from: u64,
+    /// The logs that must be uploaded anew.
+    broken: BTreeSet<LogKey>,
+    /// Heads are lost or incomplete after damage. No restorable point may make their logs empty, because a standby would follow it.
+    is_repairing: bool,
     token: Uuid,
     /// The last point.
     catalog: Option<Catalog>,
@@ -68,16 +75,16 @@ impl<'a> Writer<'a> {
         let (controller, token) = (ownership.controller, ownership.token);
         let timeline = ownership.acquire().await?;
         let last = ownership.last_point(&timeline).await?;
-        let (catalog, changed_heads) = match last {
-            None => (None, 0),
+        let (catalog, is_repairing) = match last {
+            None => (None, false),
             Some(last) => match timeline.catalog(last.number).await {
                 // The next point is a checkpoint, and uploads each log again whose head was in the lost point.
                 Err(error) if error.is_damage() => {
                     let point = timeline.point(last.number).await?;
                     controller.note_damage(&error);
-                    (Some(Catalog::of(None, point)), usize::MAX)
+                    (Some(Catalog::of(None, point)), true)
                 }
-                catalog => (Some(catalog?), 0),
+                catalog => (Some(catalog?), false),
             },
         };
         let verifier = Arc::new(Verifier::new(controller, timeline.clone()));
@@ -91,7 +98,9 @@ impl<'a> Writer<'a> {
             schedule,
             timeline,
             token,
-            changed_heads,
+            changed_heads: if is_repairing { usize::MAX } else { 0 },
+            broken: BTreeSet::new(),
+            is_repairing,
             cut_index: 0,
             logged_ms: 0,
             lateness: Lateness::default(),
@@ -124,7 +133,10 @@ impl<'a> Writer<'a> {
                 };
             let is_asked = |image: &Image| {
                 let handover = image.restore.handover.filter(Handover::awaits_point);
-                !self.is_current(image) || handover.is_some_and(|of| of.since > self.cut_index)
+                let mut backups = image.archive.backups.values();
+                !self.is_current(image)
+                    || backups.any(|backup| backup.asked > self.cut_index)
+                    || handover.is_some_and(|of| of.since > self.cut_index)
             };
             let asked = async { drop(images.wait_for(|image| is_asked(image)).await) };
             tokio::select! {
@@ -176,22 +188,18 @@ impl<'a> Writer<'a> {
         }
     }
 
-    /// Forgets what the store has lost of each log, so that the next point uploads it again. That point is a checkpoint.
+    /// Has the next point upload each damaged log again. That point is a checkpoint.
     async fn repair(&mut self) -> Result<(), Halt> {
         let repairs = self.verifier.take_repairs();
         let repairs = repairs.filter(|repairs| repairs.point >= self.repaired_from);
-        let Some((repairs, catalog)) = repairs.zip(self.catalog.as_mut()) else {
+        let Some((repairs, catalog)) = repairs.zip(self.catalog.as_ref()) else {
             return Ok(());
         };
-        // No broker can upload a log that is behind. Without its head, a restore would make it empty.
-        let is_live = |log: &&LogKey| !catalog.behind.iter().any(|(behind, _)| behind == *log);
         let image = self.controller.backups.metadata.image();
         let published = |log: &LogKey| Some((*log, image.archive.manifests.get(log)?.object));
-        let manifests = repairs.manifests.iter().filter(is_live);
-        let manifests: Vec<_> = manifests.filter_map(published).collect();
-        for log in repairs.heads.iter().filter(is_live) {
-            catalog.heads.remove(log);
-        }
+        let manifests: Vec<_> = repairs.manifests.iter().filter_map(published).collect();
+        self.is_repairing |= !repairs.heads.is_empty();
+        self.broken.extend(repairs.heads);
         (self.changed_heads, self.repaired_from) = (usize::MAX, catalog.summary.point.number + 1);
         self.controller.withdraw(&manifests).await
     }
@@ -214,7 +222,7 @@ impl<'a> Writer<'a> {
         // The newest point stays final while the brokers of a former primary are stopped.
         tries.is_patient |= handover.is_some_and(|of| of.is_closed());
         self.cut_index = cut.image.index;
-        let mut draft = Draft::new(self.catalog.as_ref(), cut, self.schedule);
+        let mut draft = Draft::new(self.catalog.as_ref(), &self.broken, cut, self.schedule);
         if tries.is_patient && draft.has_fallen_behind() {
             return Ok(Tried::Again);
         }
@@ -230,7 +238,9 @@ impl<'a> Writer<'a> {
             return Ok(Tried::Again);
         }
         // The uploads are kept in any case.
-        let is_restorable = !(tries.is_patient && draft.has_fallen_behind());
+        let is_awaited = tries.is_patient && draft.has_fallen_behind();
+        let is_restorable = !(is_awaited || (self.is_repairing && draft.would_empty()));
+        let broken = draft.still_broken();
         let author = Author {
             timeline,
             cluster_id: &self.controller.cluster_id,
@@ -241,6 +251,11 @@ impl<'a> Writer<'a> {
         };
         let mut finished = draft.finish(&author);
         let point = finished.point.summary.point;
+        let named = finished.point.body.window.named.iter();
+        let new = named.filter(|named| named.point == point);
+        if let Some(asked) = new.map(|named| named.asked).max() {
+            let _named_later = timeout(VERIFICATION_WAIT, self.verifier.await_round(asked)).await;
+        }
         let is_kept =
             |named: &NamedPoint| named.point != point || self.verifier.has_cleared(named.asked);
         finished.point.body.window.named.retain(is_kept);
@@ -248,6 +263,8 @@ impl<'a> Writer<'a> {
             return Err(Halt::Superseded);
         }
         let summary = &finished.point.summary;
+        self.is_repairing &= !(summary.is_restorable() && broken.is_empty());
+        self.broken = broken;
         let is_checkpoint = summary.checkpoint == summary.point.number;
         let changed = self
             .changed_heads

@@ -62,14 +62,27 @@ impl Lineage {
     /// A copy or a drill continues a timeline too, but runs beside it.
     fn replaces(&self, earlier: &Self) -> bool {
         let took_over = self.was_promoted && earlier.has_handed_over;
-        self.continues(earlier) && (earlier.newest_ms <= self.began_ms || took_over)
+        // This needs no agreement between the clocks of two clusters.
+        let has_all = (self.parent).is_some_and(|(id, point)| {
+            id == earlier.timeline && earlier.newest_ms <= point.time_ms
+        });
+        self.continues(earlier) && (earlier.newest_ms <= self.began_ms || took_over || has_all)
+    }
+
+    /// Whether this began after `earlier` had ended, and a link between them is damaged or removed.
+    fn may_replace(&self, earlier: &Self, all: &[Self]) -> bool {
+        let is_removed = |(id, _): (Uuid, PointRef)| all.iter().all(|other| other.timeline != id);
+        let lacks_link = earlier.origin.is_none() || self.parent.is_some_and(is_removed);
+        lacks_link && earlier.newest_ms < self.began_ms
     }
 }
 
 /// The timeline that holds the newest data of the store. `None` unless the timelines with data form one history.
 pub(super) fn head(all: &[Lineage]) -> Option<Uuid> {
     let with_data = || all.iter().filter(|lineage| !lineage.is_blank);
-    let mut heads = with_data().filter(|earlier| !with_data().any(|later| later.replaces(earlier)));
+    let mut heads = with_data().filter(|earlier| {
+        !with_data().any(|later| later.replaces(earlier) || later.may_replace(earlier, all))
+    });
     let first = heads.next()?;
     heads.next().is_none().then_some(first.timeline)
 }

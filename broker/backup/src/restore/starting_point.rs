@@ -66,7 +66,8 @@ async fn select_among(
     source: &[Lineage],
 ) -> Result<Catalog, Trouble> {
     let selector = Selector {
-        timeline: (selector.timeline.or_else(|| lineage::head(source))).or_else(|| lineage::damaged_last(source)),
+        timeline: (selector.timeline.or_else(|| lineage::head(source)))
+            .or_else(|| lineage::damaged_last(source)),
         at: selector.at.clone(),
     };
     Ok(store.select(&selector).await?)
@@ -85,7 +86,7 @@ fn refuse(settings: &Settings, ahead: Option<&Lineage>) -> Result<(), Trouble> {
     };
     let (timeline, time) = (ahead.timeline, view::time(ahead.newest_ms));
     Err(Trouble::Keys(format!(
-        "the cluster would start behind its own backup: {} has newer data, up to {time} in timeline {timeline}; to go on from those data, restore from that store without a time, a backup or follow; to start behind them, give the cluster another store of its own",
+        "the cluster would start behind its own backup: {} has newer data, up to {time} in timeline {timeline}; to go on from those data, restore from that store without a time, a backup, a timeline or follow; to start behind them, give the cluster another store of its own",
         own.identity()
     )))
 }

@@ -12,14 +12,16 @@ pub(super) const WATERMARKS_AFTER_MS: i64 = 5000;
 impl Driver {
     /// When the next of it is due.
     pub(super) fn next_look(&self) -> Instant {
+        let checked_at_ms = if self.checked.is_empty() { i64::MAX } else { 0 };
+        let cleaning_at_ms = (self.sweep_at_ms.min(self.maintain_at_ms))
+            .min(self.compact_at_ms)
+            .min(checked_at_ms);
         let due = self
             .deadlines
             .first()
             .map_or(i64::MAX, |(at, _)| *at)
             .min(self.watermarks_at_ms)
-            .min(self.sweep_at_ms)
-            .min(self.maintain_at_ms)
-            .min(self.compact_at_ms);
+            .min(cleaning_at_ms.max(self.rests_until_ms));
         let due = self.next_offline_look().map_or(due, |at| at.min(due));
         let wait = due.saturating_sub(self.context.clock.now_ms()).max(0);
         Instant::now() + Duration::from_millis(wait.cast_unsigned())
@@ -46,6 +48,16 @@ impl Driver {
                 tracing::warn!(%error, "high watermarks are written down later");
             }
         }
+        if now_ms >= self.rests_until_ms {
+            let began_ms = self.context.clock.now_ms();
+            self.clean(now_ms);
+            self.rest_after(began_ms);
+        }
+        self.write(now_ms);
+    }
+
+    fn clean(&mut self, now_ms: i64) {
+        self.delete_checked(now_ms);
         // What was kept for the backup must not fill the disk until the next sweep.
         if now_ms >= self.sweep_at_ms || (self.has_kept && !self.context.keeps_for_backup()) {
             self.has_kept = self.context.keeps_for_backup();
@@ -73,6 +85,5 @@ impl Driver {
                 }
             }
         }
-        self.write(now_ms);
     }
 }

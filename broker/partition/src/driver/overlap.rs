@@ -3,7 +3,8 @@
 //! A truncation or a move of a log's start makes its syncs in the calling thread, in an order that a crash relies on. One replica after
 //! the other, a driver on a slow disk would need minutes.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::time::{Duration, Instant};
 
 use model::{Epoch, TopicPartition};
@@ -11,11 +12,15 @@ use parking_lot::Mutex;
 use replica::Answer;
 use tokio::sync::oneshot;
 
-use super::{Driver, Mailbox};
+use super::{Driver, Hosted, Mailbox};
 
 const THREADS_MAX: usize = 32;
 /// One replica that takes this long shows that the disk is slow.
 const SLOW: Duration = Duration::from_millis(100);
+
+/// After cleaning that has blocked the driver this long, it serves writes for twice that time, up to a limit.
+const BLOCKED_MS_MIN: i64 = 1_000;
+const REST_MS_MAX: i64 = 30_000;
 
 /// The leaders' answers that wait for the end of the driver's turn, in order for each partition.
 pub(super) type Deferred = BTreeMap<TopicPartition, Vec<(Epoch, Answer, oneshot::Sender<bool>)>>;
@@ -39,6 +44,42 @@ impl Driver {
         });
     }
 
+    /// Cleaning that began at `began_ms` has ended. On a slow disk it would otherwise leave no time for writes.
+    pub(super) fn rest_after(&mut self, began_ms: i64) {
+        let now_ms = self.context.clock.now_ms();
+        if !self.context.space.is_tight() {
+            self.rests_until_ms = rest_until(self.rests_until_ms, began_ms..now_ms);
+        }
+    }
+
+    pub(super) fn compacted(
+        &mut self,
+        partition: TopicPartition,
+        install: impl FnOnce(&mut Hosted),
+    ) {
+        let began_ms = self.context.clock.now_ms();
+        self.with(partition, install);
+        self.rest_after(began_ms);
+    }
+
+    /// Runs `work` on those of the `partitions` that this driver has.
+    pub(super) fn with_each(
+        &mut self,
+        partitions: BTreeSet<TopicPartition>,
+        work: impl Fn(&mut Hosted) + Sync,
+    ) {
+        let taken = partitions.iter().filter_map(|at| self.hosted.remove(at));
+        let (mut replicas, cut) = (Vec::from_iter(taken), self.cut);
+        at_once_if_slow(&self.mailbox, replicas.iter_mut(), |hosted| {
+            hosted.note_cut(cut);
+            work(hosted);
+        });
+        for hosted in replicas {
+            self.touched.insert(hosted.partition);
+            self.hosted.insert(hosted.partition, hosted);
+        }
+    }
+
     pub(super) fn apply_deferred(&mut self, now_ms: i64) {
         if self.deferred.is_empty() {
             return;
@@ -60,6 +101,15 @@ impl Driver {
         }
         self.write(now_ms);
     }
+}
+
+fn rest_until(before_ms: i64, blocked_ms: Range<i64>) -> i64 {
+    let took_ms = blocked_ms.end - blocked_ms.start;
+    if took_ms < BLOCKED_MS_MIN {
+        return before_ms;
+    }
+    let left_ms = before_ms.saturating_sub(blocked_ms.start).max(0);
+    blocked_ms.end + (left_ms + 2 * took_ms).min(REST_MS_MAX)
 }
 
 /// As [`at_once`], but starts threads only after an item was slow. Most items of a sweep make no sync.
@@ -111,6 +161,14 @@ mod tests {
     use std::sync::atomic::{AtomicUsize, Ordering};
 
     use super::*;
+
+    #[test]
+    fn only_slow_cleaning_is_followed_by_a_rest() {
+        assert_eq!(rest_until(0, 5_000..5_100), 0);
+        assert_eq!(rest_until(0, 5_000..9_000), 17_000);
+        assert_eq!(rest_until(17_000, 9_000..11_000), 23_000);
+        assert_eq!(rest_until(0, 0..600_000), 600_000 + REST_MS_MAX);
+    }
 
     #[test]
     fn items_behind_a_slow_one_wait_for_the_disk_together() {

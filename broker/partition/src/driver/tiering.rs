@@ -56,11 +56,16 @@ impl Driver {
         self.maintain_tier(partition, now_ms);
     }
 
-    pub(super) fn pass_check(&mut self, partition: TopicPartition, end: Offset, now_ms: i64) {
+    pub(super) fn pass_check(&mut self, partition: TopicPartition, end: Offset) {
         self.with(partition, |hosted| {
             hosted.uploads.checked = hosted.local.tier().map(|_| end);
         });
-        self.maintain_tier(partition, now_ms);
+        self.checked.insert(partition);
+    }
+
+    pub(super) fn delete_checked(&mut self, now_ms: i64) {
+        let checked = std::mem::take(&mut self.checked);
+        self.with_each(checked, |hosted| _ = hosted.maintain_tier(now_ms, false));
     }
 
     /// Maintains the replica now, and then at each interval while it is tiered or its topic asks for tiering.

@@ -6,6 +6,7 @@ use model::TopicId;
 
 use super::*;
 
+static UNBROKEN: BTreeSet<LogKey> = BTreeSet::new();
 const BROKER: BrokerId = BrokerId(0);
 const ORDERS: LogKey = partition(1);
 const LOGS: LogKey = partition(2);
@@ -83,7 +84,7 @@ impl Scene {
             image: Arc::new(self.image.clone()),
             noted: [(BROKER, noted.collect())].into(),
         };
-        Draft::new(self.catalog.as_ref(), cut, &self.schedule)
+        Draft::new(self.catalog.as_ref(), &UNBROKEN, cut, &self.schedule)
     }
 
     fn take(&mut self, ends: &[(LogKey, i64, i32)]) -> Finished {

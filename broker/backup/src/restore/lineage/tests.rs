@@ -128,3 +128,20 @@ fn a_newer_timeline_with_damaged_metadata_may_descend_from_the_start() {
     assert_eq!(undecided(Uuid::max(), 10, &own), None);
     assert_eq!(damaged_last(&own), Some(Uuid::max()));
 }
+
+#[test]
+fn a_history_keeps_its_head_through_damage_a_removal_and_a_wrong_clock() {
+    for all in [
+        [Lineage::new(id(1), 10, None), timeline(2, 1, 20..30)],
+        [
+            timeline(1, 1, 0..10),
+            timeline(2, 3, 20..30).restored(9, 15),
+        ],
+        [
+            timeline(1, 1, 0..100),
+            timeline(2, 2, 20..30).restored(1, 100),
+        ],
+    ] {
+        assert_eq!(head(&all), Some(id(2)), "{all:?}");
+    }
+}
