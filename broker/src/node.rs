@@ -270,9 +270,7 @@ impl Node {
                     epoch: registration.epoch(),
                 };
                 advertising.begin().await;
-                let restores =
-                    restore::await_opening(&parts, registration.epoch(), identity.incarnation)
-                        .await;
+                let restores = restore::await_opening(&parts, registration.epoch()).await;
                 let started = restores.and_then(|of| Serving::start(parts, &of, sockets));
                 let (started, bootstrap) = match started {
                     Ok(started) => started,

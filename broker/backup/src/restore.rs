@@ -37,7 +37,6 @@ mod view;
 use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::pin::pin;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -55,9 +54,8 @@ use machine::metadata::restore::LEVEL;
 use machine::metadata::restore::cluster::Request;
 use model::BrokerId;
 use tokio::sync::Mutex;
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
-use uuid::Uuid;
 
 pub use contents::{Contents, Item};
 use report::Reporter;
@@ -66,8 +64,6 @@ pub use trouble::Refused;
 use trouble::Trouble;
 
 const NARRATION_INTERVAL: Duration = Duration::from_millis(500);
-const REGISTRATION_WAIT: Duration = Duration::from_secs(5);
-const UNREGISTERED: &str = "this broker's metadata lack its registration; if the voters have lost their disks, its data are of the lost cluster, so start it with an empty directory";
 const OVERTAKEN: &str = "nothing is restored, because a broker without the millrace.restore keys has served and the cluster is no longer empty; empty the data directories of all brokers, give all of them the keys, and start them";
 
 /// The dependencies of a broker's restores.
@@ -82,8 +78,6 @@ pub struct Parts {
     pub mesh: Mesh,
     /// The broker epoch.
     pub epoch: i64,
-    /// Of this process.
-    pub incarnation: Uuid,
 }
 
 /// This broker's part in restores. Cheap to clone.
@@ -98,7 +92,6 @@ struct Inner {
     metadata: metadata::Handle,
     mesh: Mesh,
     epoch: i64,
-    incarnation: Uuid,
     reporter: Reporter,
     waiting: parking_lot::Mutex<Option<String>>,
     /// The cluster's own store, from which jobs read.
@@ -135,7 +128,6 @@ impl Restores {
             metadata: parts.metadata,
             mesh: parts.mesh,
             epoch: parts.epoch,
-            incarnation: parts.incarnation,
             reporter,
             waiting: parking_lot::Mutex::default(),
             store: OnceLock::new(),
@@ -152,9 +144,8 @@ impl Restores {
     /// The cluster got other data while this broker waited for its restore.
     pub fn await_opening<'a>(&'a self, groups: &'a Groups) -> BoxFuture<'a, Result<(), String>> {
         Box::pin(async move {
-            match self.0.settings {
-                None => self.await_keyed_peers().await,
-                Some(_) => self.await_own_registration().await,
+            if self.0.settings.is_none() {
+                self.await_keyed_peers().await;
             }
             // An image from before this life may be blank only because it is old.
             let first = self.0.metadata.image();
@@ -197,22 +188,6 @@ impl Restores {
             }
         }
         Ok(())
-    }
-
-    /// A broker that is no voter may have kept the metadata of a cluster whose voters have lost their disks. Those never get its registration.
-    async fn await_own_registration(&self) {
-        let mut images = self.0.metadata.watch();
-        let is_current = |image: &Arc<Image>| {
-            let own = image.brokers.get(&self.this());
-            own.is_some_and(|own| own.incarnation == self.0.incarnation)
-        };
-        let mut registered = pin!(async { drop(images.wait_for(is_current).await) });
-        if timeout(REGISTRATION_WAIT, &mut registered).await.is_err() {
-            tracing::warn!("{UNREGISTERED}");
-            *self.0.waiting.lock() = Some(UNREGISTERED.to_owned());
-            registered.await;
-            *self.0.waiting.lock() = None;
-        }
     }
 
     /// A broker without the keys would serve, and the first write would then prevent the restore.

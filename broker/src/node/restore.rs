@@ -6,7 +6,6 @@ use broker_backup::restore::{self, Restores};
 use broker_metadata::Registration;
 use machine::metadata::image::Image;
 use tokio::sync::watch;
-use uuid::Uuid;
 
 use super::serving::Parts;
 
@@ -16,11 +15,7 @@ pub(super) fn announce(parts: &Parts) {
     }
 }
 
-pub(super) async fn await_opening(
-    parts: &Parts,
-    epoch: i64,
-    incarnation: Uuid,
-) -> anyhow::Result<Restores> {
+pub(super) async fn await_opening(parts: &Parts, epoch: i64) -> anyhow::Result<Restores> {
     let restores = Restores::start(restore::Parts {
         settings: parts.config.restore.clone(),
         config: parts.config.base.clone(),
@@ -29,7 +24,6 @@ pub(super) async fn await_opening(
         metadata: parts.metadata.clone(),
         mesh: parts.mesh.clone(),
         epoch,
-        incarnation,
     });
     restores.register(&parts.telemetry);
     (parts.opening).offer_restores(restores.clone(), parts.telemetry.clone());

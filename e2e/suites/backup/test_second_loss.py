@@ -51,24 +51,6 @@ class SecondLoss(Case):
         cluster.await_point()
         self.assertIn(cluster.status()["timeline"], cluster.millrace("restore", "cluster", store.location["url"], "--dry-run"))
 
-    def test_a_broker_that_has_kept_its_disk_serves_nothing_and_says_why(self):
-        store = self.folder()
-        cluster = self.backed_up(store, 4, store.settings(FROM))
-        cluster.topic("orders")
-        write_and_back_up(cluster, numbered(10))
-        cluster.kill()
-        for voter in cluster.brokers[:3]:
-            shutil.rmtree(voter.data)
-        cluster.launch()
-        kept = cluster.brokers[3]
-        until("the advice", lambda: "start it with an empty directory" in kept.log.read_text())
-        self.assertFalse(kept.is_ready())
-        with cluster.killed(3):
-            shutil.rmtree(kept.data)
-        for voter in cluster.brokers[:3]:
-            voter.await_ready()
-        self.assertEqual(cluster.values("orders"), numbered(10))
-
     def test_a_cluster_with_data_takes_the_keys_of_its_own_store(self):
         store = self.folder()
         cluster = self.backed_up(store)
