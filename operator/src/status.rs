@@ -250,10 +250,12 @@ mod tests {
             assert_eq!(status["partitions"], 3);
             let message = ".status.minInSync: field not declared in schema";
             let refusal = json!({ "status": "Failure", "code": 500, "message": message });
-            std::future::ready(match status.get("minInSync").or(status.get("retention")) {
-                Some(_) => (StatusCode::INTERNAL_SERVER_ERROR, refusal.to_string()),
-                None => (StatusCode::OK, stored.clone()),
-            })
+            std::future::ready(
+                match status.get("minInSync").or_else(|| status.get("retention")) {
+                    Some(_) => (StatusCode::INTERNAL_SERVER_ERROR, refusal.to_string()),
+                    None => (StatusCode::OK, stored.clone()),
+                },
+            )
         };
         let client = Client::new(axum::Router::new().fallback(answer), "shop");
         let topic: Topic = serde_json::from_value(topic).unwrap();

@@ -48,7 +48,7 @@ impl Modified {
 
 enum Client {
     Fixed(Arc<dyn ObjectStore>),
-    Cloud(Box<Location>, Mutex<Option<Connected>>),
+    Cloud(Box<Location>, Box<Mutex<Option<Connected>>>),
 }
 
 struct Connected {
@@ -67,7 +67,7 @@ impl Bucket {
         if location.credentials_dir.is_none() {
             Keys::read(location)?;
         }
-        let client = Client::Cloud(Box::new(location.clone()), Mutex::default());
+        let client = Client::Cloud(Box::new(location.clone()), Box::default());
         Ok(Self {
             client: Arc::new(client),
             health: Arc::new(Health::new(location.identity())),

@@ -86,6 +86,8 @@ def seaweedfs_ports(_server: int) -> dict[str, int]:
     serve(folder, [f"{programs}/weed", "server", "-s3", *(f"-{name}={value}" for name, value in options.items())], env={})
     # A file is accepted once the volumes are up, and its folder is the bucket.
     until("the S3 server's volumes", lambda: status(ports["filer.port"], "PUT", f"/buckets/{BUCKET}/ready", body=bytes(5000)) == 201)
+    # The bucket gets volumes of its own with its first file. An upload that breaks off meanwhile can leave it without any.
+    until("the bucket's volumes", lambda: status(ports["filer.port"], "PUT", f"/buckets/{BUCKET}/grown", body=bytes(5000)) == 201)
     until("the S3 server", lambda: status(ports["s3.port"], "GET", "/healthz") == 200)
     return ports
 

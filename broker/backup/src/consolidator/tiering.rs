@@ -147,7 +147,8 @@ impl<'a> Tiering<'a> {
             Ok(()) | Err(Error::Changed) => Ended::InVain,
             Err(error) => {
                 let replica = self.jobs.tiers.roster().get(led.partition);
-                let local_start = replica.map_or(led.tier.end(), |of| of.status().local_start);
+                let local_start =
+                    replica.map_or_else(|| led.tier.end(), |replica| replica.status().local_start);
                 Ended::Failed(explain(&image, (led, local_start), timeline, &error))
             }
         };

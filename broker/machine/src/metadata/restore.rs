@@ -108,7 +108,7 @@ impl Image {
     /// The topics that jobs are about to create, and in which groups may have offsets already. Their names are free.
     pub fn awaited_topics(&self) -> impl Iterator<Item = (&str, TopicId)> {
         let jobs = self.restore.jobs.values();
-        let topics = jobs.filter_map(|job| job.original.as_ref().and(job.new_topic()));
+        let topics = jobs.filter_map(|job| job.original.as_ref().and_then(|_| job.new_topic()));
         let topics = topics.map(|topic| (topic.name.as_str(), topic.id));
         topics.filter(|(name, _)| !self.topic_names.contains_key(*name))
     }

@@ -178,6 +178,7 @@ impl Damages {
 }
 
 #[cfg(test)]
+#[allow(clippy::unwrap_used)]
 mod tests {
     use model::TopicId;
 

@@ -35,7 +35,7 @@ pub(crate) fn awaited_link<'a>(
         .find(may_create);
     let name = unstored
         .map(|(name, _)| name)
-        .or(stored.map(|link| &link.name));
+        .or_else(|| stored.map(|link| &link.name));
     name.map(String::as_str)
 }
 
