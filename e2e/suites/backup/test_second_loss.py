@@ -49,6 +49,11 @@ class SecondLoss(Case):
             cluster.start()
             self.assertEqual(cluster.values("orders"), numbered(count))
         cluster.await_point()
+        lose_disks(cluster)
+        cluster.settings["cluster.id"] = "another"
+        cluster.start()
+        cluster.await_point()
+        self.assertIn(cluster.status()["timeline"], self.restored(store, settings=FOLLOW).millrace("restore", "status"))
         self.assertIn(cluster.status()["timeline"], cluster.millrace("restore", "cluster", store.location["url"], "--dry-run"))
 
     def test_a_cluster_with_data_takes_the_keys_of_its_own_store(self):

@@ -41,6 +41,11 @@ pub(super) async fn select(store: &Store, selector: &Selector) -> Result<Catalog
     select_among(store, selector, &source).await
 }
 
+/// The timeline that continues all others of the store.
+pub(super) async fn head(store: &Store) -> Result<Option<Uuid>, Trouble> {
+    Ok(lineage::head(&lineages(store).await?))
+}
+
 /// Refuses to follow a primary from which this site has taken over.
 pub(super) async fn check_primary(
     settings: &Settings,

@@ -12,7 +12,7 @@ use tokio::time::Instant;
 use uuid::Uuid;
 
 use super::super::trouble::Trouble;
-use super::super::{Settings, contents, view};
+use super::super::{Settings, contents, starting_point, view};
 use super::follower;
 
 /// Without a new point for this long, the store is listed.
@@ -53,7 +53,17 @@ pub(super) async fn choose(
     let blank = own.archive.timeline.as_ref().map(|timeline| timeline.id);
     let mut all = store.overviews(named).await?;
     all.retain(|of| of.window.newest.is_some() && Some(of.summary.timeline) != blank);
-    let newest = only_primary(store.identity(), &all)?;
+    let newest = match only_primary(store.identity(), &all) {
+        // A primary that has recovered from this store has another cluster id than its earlier timelines.
+        Err(several) => {
+            let head = starting_point::head(store).await?;
+            let last = all
+                .last()
+                .filter(|last| Some(last.summary.timeline) == head);
+            Some(last.ok_or(several)?)
+        }
+        Ok(newest) => newest,
+    };
     let selector = Selector {
         timeline: newest.map(|of| of.summary.timeline).or(named),
         at: At::Newest,
