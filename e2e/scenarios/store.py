@@ -1,6 +1,6 @@
 """store.py ADDRESS FOLDER: an S3 server on loopback, behind two faulty proxies with TLS on ADDRESS.
 
-Writes the certificate and the keys into FOLDER, and prints both endpoints. The second proxy is away until a line arrives on
+Writes the certificate and the keys into FOLDER, and prints both endpoints. The second proxy takes no write until a line arrives on
 standard input. At the end of the input it prints the counts of requests and faults."""
 
 import json
@@ -32,10 +32,10 @@ def main(address: str, folder: Path) -> None:
     tls = certify(address, folder)
     first, second = (proxy.Proxy(object_stores.seaweedfs(), tls, address) for _ in range(2))
     first.rates = second.rates = dict.fromkeys(proxy.FAULTS, FAULT_RATE)
-    second.is_away = True
+    second.is_read_only = True
     print(first.endpoint, second.endpoint, flush=True)
     for _ in sys.stdin:
-        second.is_away = False
+        second.is_read_only = False
     print(json.dumps(first.counts + second.counts), file=sys.stderr)
 
 

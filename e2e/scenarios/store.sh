@@ -10,7 +10,7 @@ coproc STORE { python3 -B "$here/store.py" "$bridge" "$work"; }
 store_pid=$STORE_PID store_input=${STORE[1]}
 stop_store() { exec {store_input}>&-; wait "$store_pid"; rm -rf "$work"; }
 trap stop_store EXIT
-# shellcheck disable=SC2034 # The second endpoint is away until a line is written to store_input.
+# shellcheck disable=SC2034 # The second endpoint takes no write until a line is written to store_input.
 read -r -t 180 first_endpoint second_endpoint <&"${STORE[0]}" || fail "the store did not start"
 
 store() { # PATH [ENDPOINT]

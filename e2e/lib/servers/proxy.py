@@ -48,6 +48,8 @@ class Proxy(http.server.ThreadingHTTPServer):
         self.rates: dict[str, float] = {}
         # Every connection is closed without an answer.
         self.is_away = False
+        # The same for every request but a read.
+        self.is_read_only = False
         # A refused create-if-absent is answered as a success.
         self.ignores_conditions = False
         # An upload without a checksum is refused, as by a bucket with Object Lock.
@@ -64,8 +66,8 @@ class Proxy(http.server.ThreadingHTTPServer):
         self.random = random.Random(1)
         threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
 
-    def draw(self) -> str | None:
-        if self.is_away:
+    def draw(self, method: str) -> str | None:
+        if self.is_away or (self.is_read_only and method not in ("GET", "HEAD")):
             return "away"
         return next((fault for fault, rate in self.rates.items() if self.random.random() < rate), None)
 
@@ -88,7 +90,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
     def relay(self) -> None:
         length = int(self.headers.get("Content-Length", 0))
-        body, fault = self.rfile.read(length), self.server.draw()
+        body, fault = self.rfile.read(length), self.server.draw(self.command)
         self.server.counts.update([self.command, fault or "none"])
         self.close_connection = fault in ("away", "cut_body", "lose_answer") or len(body) < length
         if fault == "away" or len(body) < length:
