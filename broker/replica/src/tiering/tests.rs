@@ -233,9 +233,13 @@ fn a_replica_that_started_over_asks_for_its_producers_until_it_has_stored_them()
 
 #[test]
 fn a_follower_forgets_the_producers_of_a_tail_that_its_leader_cannot_compare() {
-    for (high_watermark, producers, lacks_below) in [(2, 0, Some(Offset(6))), (6, 6, None)] {
+    // The tail is of epoch 3, so the leader of that epoch has sent it.
+    for (epoch, high_watermark, producers, lacks_below) in
+        [(4, 2, 0, Some(Offset(6))), (4, 6, 6, None), (3, 2, 6, None)]
+    {
         let directory = tempfile::tempdir().unwrap();
         let mut local = filled(directory.path(), high_watermark);
+        local.assign(led_by(1, epoch), RULES, None, 0);
         local.set_tier(tier(0, 6, 4));
         let answer = Answer::Records {
             from: Offset(6),
@@ -244,7 +248,7 @@ fn a_follower_forgets_the_producers_of_a_tail_that_its_leader_cannot_compare() {
             batches: Vec::new(),
             gaps: Default::default(),
         };
-        assert!(local.fetched(Epoch(3), answer, 0).0);
+        assert!(local.fetched(Epoch(epoch), answer, 0).0);
         assert_eq!(range(&local), (6, 6));
         assert_eq!(local.machine().producers().active().count(), producers);
         assert_eq!(local.lacks_producers().map(|of| of.1), lacks_below);
