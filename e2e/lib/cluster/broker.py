@@ -51,10 +51,10 @@ class Broker(Served):
         self.access: Access | None = None
         self.process: subprocess.Popen[bytes] | None = None
 
-    def launch(self) -> None:
+    def launch(self, env: Mapping[str, str] | None = None) -> None:
         """Starts the process with the file as it is, and does not wait."""
         joining = ["sh", "-c", 'echo $$ >"$0/cgroup.procs" && exec "$@"', str(self.cgroup)] if self.cgroup else []
-        self.spawn([*joining, self.binary or program.binary(), "broker", "--config", str(self.config)], program.environment())
+        self.spawn([*joining, self.binary or program.binary(), "broker", "--config", str(self.config)], env or program.environment())
 
     def spawn(self, command: list[str], env: Mapping[str, str]) -> None:
         with self.log.open("a") as log:

@@ -35,7 +35,7 @@ class WrongClock(Case):
         (broker,) = cluster.brokers
         cluster.kill()
         cluster.configure(broker)
-        broker.spawn([program.binary(), "broker", "--config", str(broker.config)], self.environment.variables(0))
+        broker.launch(self.environment.variables(0))
 
     def after_a_month_ahead(self, settings):
         """A cluster with the right system clock, whose metadata have a time of next month."""
