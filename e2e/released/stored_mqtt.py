@@ -100,10 +100,14 @@ def write_last(wait_ms: int) -> None:
 
 def read() -> Contents:
     with connected("mourner") as device:
-        found: Contents = {"will that was due": described(device.messages.get(timeout=DEADLINE_S))}
+        due = described(device.messages.get(timeout=DEADLINE_S))
+        found: Contents = {"will that was due": due}
         # The end of its session ends the delay of a will.
         with connected("sensor", is_clean=True):
-            found["will that waited"] = described(device.messages.get(timeout=DEADLINE_S))
+            # A will is sent again if the coordinator of its session changes meanwhile, as it does at each start.
+            while (waited := described(device.messages.get(timeout=DEADLINE_S))) == due:
+                pass
+            found["will that waited"] = waited
     with connected("sleeper") as device:
         found["session of sleeper"] = {"resumed": device.is_resumed, "messages": device.receive_until("orders/end")}
     with connected("newcomer") as device:
