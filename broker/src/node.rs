@@ -47,6 +47,7 @@ mod restore;
 mod serving;
 mod sockets;
 mod stomp;
+mod users_file;
 
 /// How long a stopping broker waits for its leaderships to be taken over.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(30);
@@ -276,11 +277,14 @@ impl Node {
                     Ok(started) => started,
                     Err(error) => return error,
                 };
+                let logins = bootstrap.security.logins().clone();
+                let users_file = users_file::follow(logins, bootstrap.metadata.clone());
                 *serving.lock().await = Some(started);
                 joined.send_replace(Some(registration.clone()));
                 tokio::select! {
                     superseded = registration.keep() => superseded.into(),
                     never = advertising.follow() => never,
+                    never = users_file => never,
                     failure = bootstrap.run() => failure,
                 }
             })

@@ -35,6 +35,8 @@ pub struct Login {
     stored_at: u64,
     /// Without a permission it may do everything.
     trusted: bool,
+    /// For a user of the users file: how often its name had been deleted at the login.
+    pub(crate) earlier_deletions: Option<u64>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -53,6 +55,14 @@ impl Login {
             tags: vec![ADMINISTRATOR.into()],
             trusted: true,
             ..Self::unstored(name, Proof::Password)
+        }
+    }
+
+    /// A user of the users file.
+    pub(crate) fn of_file(image: &Image, name: &str) -> Self {
+        Self {
+            earlier_deletions: Some(image.security.file_users.deletions(name)),
+            ..Self::trusted(name)
         }
     }
 
@@ -109,6 +119,7 @@ impl Login {
             is_stored: false,
             stored_at: 0,
             trusted: false,
+            earlier_deletions: None,
         }
     }
 
@@ -254,6 +265,10 @@ impl Login {
                 .get(id)
                 .is_none_or(|token| token.expiry_ms < wall_ms())
         {
+            return true;
+        }
+        let is_deleted_since = |earlier| image.security.file_users.deletions(&self.name) > earlier;
+        if self.earlier_deletions.is_some_and(is_deleted_since) {
             return true;
         }
         // A broker that was behind may see the deletion and a new user of the same name at once.

@@ -1,7 +1,7 @@
 //! Who may log in now: the users as their file has them.
 //!
 //! The file is looked at with each login and read again when it has changed, so a change holds from the next
-//! login on; connections that are open stay. A file that cannot be used changes nothing: the users read last
+//! login on. A file that cannot be used changes nothing: the users read last
 //! stay, and the log says why.
 
 use std::os::unix::fs::MetadataExt as _;
@@ -78,6 +78,10 @@ impl Logins {
     /// The users as the start or the last login found them.
     pub(crate) fn last_read(&self) -> Arc<Users> {
         self.0.known.lock().users.clone()
+    }
+
+    pub fn has_file(&self) -> bool {
+        self.0.file.is_some()
     }
 
     /// The users as they are now.

@@ -68,6 +68,11 @@ impl Users {
         }
     }
 
+    /// Without the built-in `guest`.
+    pub fn file_names(&self) -> impl Iterator<Item = &str> {
+        self.by_name.keys().map(String::as_str)
+    }
+
     /// Names and hashes, as a RabbitMQ would have them.
     pub fn entries(&self) -> Vec<(String, String)> {
         let known = self.by_name.iter();

@@ -4,6 +4,7 @@ import contextlib
 import json
 import os
 import re
+import subprocess
 import time
 import unittest
 
@@ -12,6 +13,7 @@ import pika
 from flows import ACL, DELETED, DENY, EXPIRED, GROUP, PERMISSION, ROLE, TOPIC_PERMISSION, FedQueue, Scene
 from lib.api import GUEST, Refused
 from lib.cluster import LISTENERS, PASSWORD, Single, Standalone
+from lib.program import binary
 from lib.wait import eventually, until
 from lib.wire.stomp import read_frame
 from talks import Stomp
@@ -275,6 +277,29 @@ class WithoutAuthorizer(unittest.TestCase):
         self.broker.admin("DELETE", "users/guest")
         self.put_user("guest")
         self.assertEqual(self.denial(), "its author 'guest' is deleted")
+
+    def test_a_user_that_leaves_the_file_is_deleted(self):
+        self.start()
+        file = self.broker.folder / "users"
+        line = subprocess.check_output([binary(), "amqp-user", "ann"], input=PASSWORD, text=True)
+        file.write_text(line)
+        self.restart({"millrace.amqp.users.file": file})
+        self.broker.topic("t")
+        self.broker.http("MANAGEMENT", "PUT", "/api/permissions/%2F/ann", EVERYTHING | {"write": "^q$"}, GUEST)
+        self.declare("ann", PASSWORD)
+        self.await_fed(1)
+        until("the report", lambda: "the users file is recorded" in self.broker.log.read_text())
+        connection = self.broker.channel(credentials=pika.PlainCredentials("ann", PASSWORD)).connection
+        file.write_text("")
+        with self.assertRaisesRegex(pika.exceptions.ConnectionClosedByBroker, "deleted"):
+            until("the close", lambda: connection.process_data_events(0.1))
+        self.assertNotIn("ann", [granted["user"] for granted in self.broker.http("MANAGEMENT", "GET", "/api/permissions", None, GUEST)])
+
+        file.write_text(line)
+        self.broker.channel(credentials=pika.PlainCredentials("ann", PASSWORD)).connection.close()
+        self.assertEqual(self.denial(), "its author 'ann' is deleted")
+        self.declare("ann", PASSWORD)
+        self.await_fed(2)
 
     def test_the_scopes_of_a_token_go_on_feeding_its_queue(self):
         self.start(provider().settings | {"sasl.oauthbearer.clock.skew.seconds": 0})

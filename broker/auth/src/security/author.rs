@@ -25,6 +25,7 @@ impl Security {
             account,
             is_importer: false,
             checks_acls: origin.listener.checks_acls,
+            earlier_deletions: login.earlier_deletions.unwrap_or_default(),
         }
     }
 
@@ -62,7 +63,7 @@ impl Security {
             _ if image.security.has_successor(author) => return Err(deleted(author)),
             Account::Stored { .. } | Account::UsersFile if present.is_stored() => present,
             Account::UsersFile if !image.users.contains_key(name) && is_in_file() => {
-                Login::trusted(name)
+                Login::of_file(&image, name)
             }
             Account::Named => present,
             Account::Broker => Login::trusted(name),

@@ -78,7 +78,7 @@ impl Security {
         let Some(known) = image.users.get(user) else {
             return of_file
                 .allow(user, password, from)
-                .then(|| Login::trusted(user));
+                .then(|| Login::of_file(&image, user));
         };
         let is_right = self.is_password_of(origin, &image, known, password).await;
         (is_right && self.admits_from(&of_file, user, origin))

@@ -120,6 +120,7 @@ pub(super) fn unregister(image: &mut Image, id: BrokerId) -> Result<Reply, Refus
     let broker = image.brokers.remove(&id);
     let incarnation = broker.ok_or(Refusal::BrokerNotRegistered(id))?.incarnation;
     image.security.listeners.remove(&id);
+    image.security.file_users.forget_broker(id);
     partition::withdraw(image, id);
     let partitions = image.topics.values().flat_map(|topic| &topic.partitions);
     let mut replicas = partitions.flat_map(|partition| &partition.replicas);

@@ -101,6 +101,9 @@ fn level_of(command: &Command) -> i16 {
     match command {
         Command::Archive(request) => request.level().0,
         Command::Restore(request) => request.level().0,
+        Command::Security(super::security::Request::ReportFileUsers { .. }) => {
+            super::security::SUCCESSORS_LEVEL.0
+        }
         Command::Link(_) => super::link::LEVEL.0,
         Command::Seal(_) | Command::DeleteUnusedExchange { .. } => super::seal::LEVEL.0,
         Command::DeclareFedQueue { .. } => super::topology::feed::LEVEL.0,

@@ -48,6 +48,7 @@ pub(super) fn are_changed_by(image: &Image, command: &Command) -> bool {
             | Request::AlterScram { .. }
             | Request::PutAccount(_)
             | Request::DeleteAccount { .. }
+            | Request::ReportFileUsers { .. }
             | Request::SetTokenExpiry { .. },
         ) => true,
         Command::CreateVhost { name } => !image.vhosts.contains_key(name.as_str()),

@@ -1,6 +1,7 @@
-//! ACLs, credentials, delegation tokens, sessions, and the addresses of Kafka listeners. Every request needs level 9.
+//! ACLs, credentials, delegation tokens, sessions, and the addresses of Kafka listeners. Every request needs at least level 9.
 
 mod account;
+mod file_users;
 mod mandate;
 mod session;
 #[cfg(test)]
@@ -8,7 +9,7 @@ mod tests;
 
 use std::sync::Arc;
 
-use imbl::{OrdMap, OrdSet};
+use imbl::OrdMap;
 use model::BrokerId;
 use serde::{Deserialize, Serialize};
 
@@ -17,6 +18,7 @@ use super::credential::{Credentials, DelegationToken, Mechanism, Scram};
 use super::image::Image;
 use crate::access::acl::{ACLS_MAX, Acl, Acls};
 pub use account::{Account, principal_of, quota_entity};
+pub use file_users::{FileNames, FileUsers};
 pub use mandate::{Author, AuthorAccount, Mandate, Need};
 pub use session::{Session, Sessions};
 
@@ -24,7 +26,7 @@ pub use session::{Session, Sessions};
 pub const LEVEL: super::feature::Level = super::feature::Level(9);
 
 /// From this level on the metadata tell an author from a later user of its name, also after a restore.
-pub(super) const SUCCESSORS_LEVEL: super::feature::Level = super::feature::Level(11);
+pub const SUCCESSORS_LEVEL: super::feature::Level = super::feature::Level(11);
 
 /// Delegation tokens in one cluster.
 pub const TOKENS_MAX: usize = 10_000;
@@ -46,9 +48,8 @@ pub struct Security {
     /// The same for the users that a restore has brought, as indexes of an earlier cluster's log. Needs level 11.
     #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
     pub restored_created_at: OrdMap<Arc<str>, u64>,
-    /// The stored users that have the name of a deleted user of the users file. Needs level 11.
-    #[serde(default, skip_serializing_if = "OrdSet::is_empty")]
-    pub successors: OrdSet<Arc<str>>,
+    #[serde(default, skip_serializing_if = "FileUsers::is_empty")]
+    pub file_users: FileUsers,
 }
 
 /// The address of one Kafka listener of a broker.
@@ -98,6 +99,11 @@ pub enum Request {
     CloseSession {
         digest: Arc<str>,
     },
+    /// All names in the broker's users file. Needs level 11.
+    ReportFileUsers {
+        broker: BrokerId,
+        names: FileNames,
+    },
 }
 
 impl Security {
@@ -112,10 +118,12 @@ impl Security {
         AuthorAccount::Stored { created_at }
     }
 
-    /// Whether the stored user with the author's name was created after the author was deleted.
+    /// Whether a user with the author's name can only have been created after the author was deleted.
     pub fn has_successor(&self, author: &Author) -> bool {
         match (author.account, self.stored_account(&author.name)) {
-            (AuthorAccount::UsersFile, _) => self.successors.contains(&*author.name),
+            (AuthorAccount::UsersFile, _) => {
+                self.file_users.deletions(&author.name) > author.earlier_deletions
+            }
             // A restore below level 11 forgets when users were created.
             (_, AuthorAccount::Stored { created_at: None }) => false,
             (AuthorAccount::Stored { .. }, present) => present != author.account,
@@ -135,7 +143,7 @@ impl Security {
         self.forget_credentials(user);
         self.created_at.remove(user);
         self.restored_created_at.remove(user);
-        self.successors.remove(user);
+        self.file_users.forget_user(user);
         let principal = principal_of(user);
         self.drop_tokens(|token| *token.owner == principal);
         self.sessions.close_all(|session| *session.user == *user);
@@ -195,6 +203,7 @@ pub(super) fn carry_out(
         Request::PutAccount(account) => return account::put(image, *account),
         Request::OpenSession { digest, session } => security.sessions.open(digest, session, now_ms),
         Request::CloseSession { digest } => security.sessions.close(&digest),
+        Request::ReportFileUsers { broker, names } => file_users::report(image, broker, names),
         Request::DeleteAccount { user } => account::delete(image, &user)?,
         Request::CreateToken(token) => {
             let live = security

@@ -158,7 +158,7 @@ pub(super) fn put(image: &mut Image, user: User) -> Reply {
     }
     let follows_deleted = was_absent && image.users.contains_key(&user.name);
     if follows_deleted && !user.is_deleted() && image.level >= SUCCESSORS_LEVEL {
-        image.security.successors.insert(Arc::clone(&user.name));
+        image.security.file_users.count_deletion(&user.name);
     }
     let known = image.users.insert(Arc::clone(&user.name), Arc::new(user));
     Reply::Declared {

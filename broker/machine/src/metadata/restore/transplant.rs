@@ -44,6 +44,7 @@ pub fn transplant(parent: &Image, own: &Image, brokers: &[BrokerId]) -> Image {
         image.brokers.insert(broker.id, broker);
     }
     image.security.sessions = Sessions::default();
+    image.security.file_users.forget_brokers();
     // These are indexes of the parent's log. They would revoke every login.
     let created_at = std::mem::take(&mut image.security.created_at);
     if image.level >= SUCCESSORS_LEVEL {

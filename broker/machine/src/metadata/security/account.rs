@@ -144,10 +144,14 @@ pub(super) fn delete(image: &mut Image, name: &str) -> Result<(), Refusal> {
     image
         .account(name)
         .ok_or_else(|| Refusal::NotFound(name.into()))?;
+    erase(image, name);
+    Ok(())
+}
+
+pub(super) fn erase(image: &mut Image, name: &str) {
     image.users.remove(name);
     user::forget(image, name);
     revoke_grants(image, name);
-    Ok(())
 }
 
 fn revoke_grants(image: &mut Image, name: &str) {

@@ -17,6 +17,13 @@ pub struct Author {
     pub is_importer: bool,
     /// Whether ACLs held on the listener of the request.
     pub checks_acls: bool,
+    /// For a user of the users file: how often its name had been deleted at its login. Above 0 from level 11 on.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub earlier_deletions: u64,
+}
+
+fn is_zero<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -92,6 +99,7 @@ impl Author {
             account: AuthorAccount::Broker,
             is_importer: true,
             checks_acls: false,
+            earlier_deletions: 0,
         }
     }
 }

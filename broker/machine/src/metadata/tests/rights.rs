@@ -203,6 +203,41 @@ fn a_stored_user_continues_a_user_of_the_file_unless_that_was_deleted() {
     }
 }
 
+fn report(cluster: &mut Cluster, broker: i32, names: &[&str]) {
+    let (broker, names) = (BrokerId(broker), names.iter().copied().collect());
+    cluster.apply(Command::Security(Request::ReportFileUsers {
+        broker,
+        names,
+    }));
+}
+
+#[test]
+fn a_name_that_leaves_a_users_file_is_deleted_once() {
+    let mut cluster = cluster(Level(11));
+    let first = ann(AuthorAccount::UsersFile);
+    report(&mut cluster, 0, &["ann"]);
+    report(&mut cluster, 1, &["ann"]);
+    report(&mut cluster, 2, &["bob"]);
+    assert!(!cluster.image.security.has_successor(&first));
+
+    report(&mut cluster, 0, &[]);
+    report(&mut cluster, 0, &["ann"]);
+    let second = Author {
+        earlier_deletions: cluster.image.security.file_users.deletions("ann"),
+        ..first.clone()
+    };
+    // This broker was away meanwhile.
+    report(&mut cluster, 1, &[]);
+    assert!(cluster.image.security.has_successor(&first));
+    assert!(!cluster.image.security.has_successor(&second));
+
+    create_ann(&mut cluster);
+    report(&mut cluster, 0, &[]);
+    assert!(!cluster.image.security.has_successor(&second));
+    cluster.apply(Command::Security(Request::user_deletion("ann", false)));
+    assert!(cluster.image.security.has_successor(&second));
+}
+
 #[test]
 fn a_mandate_needs_level_11() {
     let declare = fed_for(&cluster(feed::LEVEL), "ann", false);
