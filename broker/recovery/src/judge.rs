@@ -6,6 +6,7 @@ mod tests;
 use machine::metadata::restarted::Kept;
 use model::BrokerId;
 use serde::{Deserialize, Serialize};
+use uuid::Uuid;
 
 use crate::history::{Course, History, Seen};
 use crate::plan::Order;
@@ -23,6 +24,9 @@ pub(crate) struct Statement {
     /// How much of its last life's data it has. `None` once this life has registered, which tells the metadata.
     #[serde(default)]
     pub(crate) kept: Option<Kept>,
+    /// See [`crate::record::Record::origin`].
+    #[serde(default)]
+    pub(crate) origin: Option<Uuid>,
     /// The latest forced recovery.
     pub(crate) order: Option<Order>,
     /// Its knowledge of that peer.
@@ -48,6 +52,10 @@ pub enum Stop {
         "this broker has served from an older copy of its data directory, and broker {0} serves the original history. Save the messages that you need with `millrace dump`, then start the broker with an empty directory"
     )]
     SecondHistory(BrokerId),
+    #[error(
+        "this data directory is from an earlier cluster: the voters have lost their disks, and broker {0} serves new metadata. Save the messages that you need with `millrace dump`, then start the broker with an empty directory"
+    )]
+    EarlierCluster(BrokerId),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -104,6 +112,15 @@ pub(crate) fn judge(own: &Statement, peer: BrokerId, theirs: &Statement) -> Verd
         return Verdict::Refuse(
             "it belongs to another forced recovery; keep one side, and start the other's brokers with empty directories",
         );
+    }
+    // A forced recovery may begin the metadata anew, so origins count only under the same order.
+    let order_id = |statement: &Statement| statement.order.as_ref().map(|order| order.id);
+    let origins = own.origin.zip(theirs.origin);
+    if order_id(own) == order_id(theirs) && origins.is_some_and(|(ours, theirs)| ours != theirs) {
+        return match theirs.is_serving && !own.is_serving {
+            true => Verdict::Stop(Stop::EarlierCluster(peer)),
+            false => Verdict::Refuse("its metadata are those of another cluster with the same id"),
+        };
     }
     match (
         theirs.seen.course(&own.history),

@@ -26,6 +26,9 @@ pub struct Record {
     pub(crate) fingerprint: Option<Fingerprint>,
     pub(crate) seen: BTreeMap<BrokerId, Seen>,
     pub(crate) order: Option<Order>,
+    /// The origin of the metadata under which this broker last held a lease. Raft cannot tell two clusters with the same id apart.
+    #[serde(default)]
+    pub(crate) origin: Option<Uuid>,
     /// The verdict that ended the last process, if it outlasts a restart.
     pub(crate) stop: Option<Stop>,
 }
@@ -54,6 +57,10 @@ impl Record {
     /// The verdict that ended the last process: [`Stop::WentBack`] or [`Stop::Fenced`].
     pub fn stop(&self) -> Option<&Stop> {
         self.stop.as_ref()
+    }
+
+    pub(crate) fn adopt(&mut self, order: &Order) {
+        (self.order, self.origin) = (Some(order.clone()), None);
     }
 
     /// Replaces the file durably. Blocks.

@@ -71,6 +71,9 @@ impl Witness {
     ) -> Arc<Self> {
         let mut record = stored.clone();
         let is_damaged = record.incarnation().is_none() && record.history.is_cut;
+        if record.history.incarnation != incarnation || storage.is_blank() {
+            record.origin = None;
+        }
         if record.history.incarnation != incarnation {
             record.history = History {
                 incarnation,
@@ -146,10 +149,7 @@ impl Witness {
 
     /// Starts a recovery. Blocks.
     pub(crate) fn issue(&self, order: &Order) -> io::Result<()> {
-        self.change_durably(
-            |record| record.order = Some(order.clone()),
-            || self.force(order),
-        )
+        self.change_durably(|record| record.adopt(order), || self.force(order))
     }
 
     /// `then` runs in the same step in which the change becomes visible.
@@ -237,6 +237,7 @@ impl Witness {
             is_serving: is_registered && self.is_serving.load(Ordering::Relaxed),
             is_new: self.is_new && !is_registered,
             kept: (!is_registered).then_some(kept),
+            origin: record.origin,
             order: record.order.clone(),
             seen: record.seen.get(&peer).cloned().unwrap_or_default(),
         }
@@ -255,7 +256,7 @@ impl Witness {
                     .filter(|order| order.is_newer_than(record.order.as_ref()));
                 if let Some(order) = newer {
                     tracing::warn!(name = order.name, %peer, "this broker takes part in a forced recovery");
-                    record.order = Some(order.clone());
+                    record.adopt(order);
                     self.force(order);
                     self.news.notify_one();
                 }

@@ -56,6 +56,28 @@ class SecondLoss(Case):
         self.assertIn(cluster.status()["timeline"], self.restored(store, settings=FOLLOW).millrace("restore", "status"))
         self.assertIn(cluster.status()["timeline"], cluster.millrace("restore", "cluster", store.location["url"], "--dry-run"))
 
+    def test_a_broker_that_outlives_all_voters_does_not_serve_the_old_metadata(self):
+        for is_restarted in (True, False):
+            with self.subTest(is_restarted):
+                store = self.folder()
+                cluster = self.backed_up(store, 4, store.settings(FROM))
+                cluster.topic("orders")
+                write_and_back_up(cluster, numbered(10))
+                survivor = cluster.brokers[3]
+                until("the record of the origin", lambda survivor=survivor: '"origin":"' in (survivor.data / "history").read_text())
+                nodes = range(4 if is_restarted else 3)
+                cluster.kill(*nodes)
+                for voter in cluster.brokers[:3]:
+                    shutil.rmtree(voter.data)
+                cluster.launch(*nodes)
+                until("the stop", lambda survivor=survivor: not survivor.is_running())
+                self.assertIn("is from an earlier cluster", survivor.log.read_text())
+                shutil.rmtree(survivor.data)
+                cluster.launch(3)
+                until("the restore", lambda cluster=cluster: all(broker.is_ready() for broker in cluster.brokers))
+                self.assertEqual(cluster.values("orders"), numbered(10))
+                cluster.kill()
+
     def test_a_cluster_with_data_takes_the_keys_of_its_own_store(self):
         store = self.folder()
         cluster = self.backed_up(store)

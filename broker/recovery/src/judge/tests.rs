@@ -136,3 +136,27 @@ fn a_directory_that_joined_after_a_recovery_is_admitted_without_its_copy_of_the_
     assert_eq!(verdict(&statement(3, &[3]), &survivor), Verdict::Admit);
     assert_ne!(verdict(&statement(2, &[2]), &survivor), Verdict::Admit);
 }
+
+#[test]
+fn a_directory_of_an_earlier_cluster_stops_once_the_new_one_serves() {
+    let of_origin = |origin: Option<u128>, is_serving| Statement {
+        origin: origin.map(Uuid::from_u128),
+        is_serving,
+        ..statement(1, &[1])
+    };
+    let old = of_origin(Some(1), false);
+    assert_eq!(verdict(&old, &of_origin(None, false)), Verdict::Admit);
+    assert_eq!(verdict(&old, &of_origin(Some(1), true)), Verdict::Admit);
+    assert!(matches!(
+        verdict(&old, &of_origin(Some(2), false)),
+        Verdict::Refuse(_)
+    ));
+    let stop = Verdict::Stop(Stop::EarlierCluster(PEER));
+    assert_eq!(verdict(&old, &of_origin(Some(2), true)), stop);
+
+    let recovered = Statement {
+        order: order(1, 1, &[1]),
+        ..of_origin(Some(2), true)
+    };
+    assert_eq!(verdict(&old, &recovered), Verdict::Admit);
+}

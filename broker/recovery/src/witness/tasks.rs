@@ -8,12 +8,12 @@ use broker_metadata::{Freshness, Handle};
 use broker_peer::Mesh;
 use futures::future::BoxFuture;
 use machine::metadata::command::Command;
-use machine::metadata::recovery::Request;
+use machine::metadata::recovery::{LEVEL, Request};
 use model::BrokerId;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::Witness;
-use crate::judge::Statement;
+use crate::judge::{Statement, Verdict};
 use crate::recoverer::Ask;
 
 /// Between two questions to each peer.
@@ -53,6 +53,30 @@ impl Witness {
         })
     }
 
+    /// Waits until a serving broker has the same metadata, or this broker is the controller.
+    ///
+    /// Voters that have all lost their disks begin a new cluster. A broker that is no voter must not join it with the old metadata.
+    pub fn await_own_cluster(
+        self: Arc<Self>,
+        mesh: Mesh,
+        metadata: Handle,
+    ) -> BoxFuture<'static, ()> {
+        Box::pin(async move {
+            let this = mesh.this_broker();
+            while self.record.lock().origin.is_some() && metadata.controller() != Some(this) {
+                let heard: Vec<(BrokerId, Statement)> =
+                    mesh.ask_all(&Ask::Statement(this), INTERVAL).await;
+                let confirms = |(peer, theirs): &(BrokerId, Statement)| {
+                    theirs.is_serving && self.hear(*peer, theirs, true) == Verdict::Admit
+                };
+                if heard.iter().any(confirms) {
+                    return;
+                }
+                sleep(QUICK_INTERVAL).await;
+            }
+        })
+    }
+
     /// Follows this broker's lease, and tells the metadata of a forced recovery.
     pub fn follow(self: Arc<Self>, metadata: Handle) -> BoxFuture<'static, ()> {
         metadata.await_recoveries(self.awaited.subscribe());
@@ -60,8 +84,15 @@ impl Witness {
             let lease = async {
                 loop {
                     let is_current = metadata.freshness(Instant::now()) == Freshness::Current;
-                    self.is_serving.store(is_current, Ordering::Relaxed);
-                    sleep(INTERVAL).await;
+                    let is_serving = is_current && self.is_registered.load(Ordering::SeqCst);
+                    if is_serving {
+                        // Brokers of lower levels make no statement that could confirm it.
+                        let image = metadata.image();
+                        let origin = image.origin.filter(|_| image.level >= LEVEL);
+                        self.record.lock().origin = origin.map(|origin| origin.incarnation);
+                    }
+                    self.is_serving.store(is_serving, Ordering::Relaxed);
+                    sleep(if is_serving { INTERVAL } else { QUICK_INTERVAL }).await;
                 }
             };
             tokio::join!(lease, self.resume(&metadata));
