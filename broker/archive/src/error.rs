@@ -114,3 +114,8 @@ pub(crate) fn apart<T>(result: Result<T, Error>) -> Result<Result<T, Error>, Err
         result => Ok(result),
     }
 }
+
+/// `None` for a missing or damaged object.
+pub fn sound<T>(read: Result<T, Error>) -> Result<Option<T>, Error> {
+    apart(read).map(Result::ok)
+}

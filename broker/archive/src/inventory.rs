@@ -14,14 +14,14 @@ use crate::bucket::Modified;
 use crate::error::apart;
 use crate::pauses::{self, Pauses};
 use crate::store::path_of;
-use crate::{Catalog, Error, Parcel, Piece, Slab, Store, Timeline, read};
+use crate::{Catalog, Error, Head, Parcel, Piece, Slab, Store, Timeline, read};
 
 /// The names in one answer of a listing.
 const PAGE_NAMES: i64 = 1_000;
 /// The objects of this last period tell how densely the folder is filled.
 const RECENT_MS: i64 = 3_600_000;
 
-/// What earlier checks of one timeline have learnt.
+/// The results of earlier checks of one timeline.
 pub struct Inventory {
     timeline: Timeline,
     /// The store of a restore, which may have the objects of other timelines.
@@ -73,6 +73,24 @@ enum Item {
     Point(u64),
     Manifest(ObjectName),
     Slab(ObjectName),
+}
+
+impl<'a> Needed<'a> {
+    /// The objects that a restore of this point reads.
+    pub fn by_point(catalog: Option<&'a Catalog>) -> Self {
+        let heads = catalog.into_iter().flat_map(|catalog| &catalog.heads);
+        let manifests =
+            heads.filter_map(|(log, head)| Some((*log, head.base()?, Self::start_of(head))));
+        Self {
+            catalog,
+            manifests: manifests.collect(),
+        }
+    }
+
+    /// The position below which the log needs no slab.
+    pub fn start_of(head: &Head) -> i64 {
+        if head.has_base { i64::MIN } else { head.start }
+    }
 }
 
 impl Inventory {

@@ -38,7 +38,7 @@ mod tests;
 
 pub use breaks::break_ms_max;
 pub use bucket::Counts;
-pub use error::Error;
+pub use error::{Error, sound};
 pub use frame::crc;
 pub use head::{Covered, Head, Position, Wanted};
 pub use inventory::{Inventory, Loss, Lost, Needed};

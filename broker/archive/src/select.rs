@@ -40,6 +40,18 @@ pub struct Overview {
     pub damage: Vec<Error>,
 }
 
+impl Overview {
+    /// The time of the window's oldest point.
+    pub fn began_ms(&self) -> i64 {
+        self.window.oldest.unwrap_or(self.summary.point).time_ms
+    }
+
+    /// Whether this timeline may continue one of that cluster. Unrelated clusters can share an id, and then their times overlap.
+    pub fn succeeds(&self, cluster_id: &str, ended_ms: i64) -> bool {
+        self.summary.cluster_id == cluster_id && ended_ms < self.began_ms()
+    }
+}
+
 impl Store {
     /// The timelines that have a point, or only that one. The one with the newest point comes last.
     pub async fn overviews(&self, timeline: Option<Uuid>) -> Result<Vec<Overview>, Error> {

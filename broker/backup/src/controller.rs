@@ -6,6 +6,7 @@ mod attempt;
 mod draft;
 mod expiry;
 mod lateness;
+mod named;
 mod neighbours;
 mod ownership;
 mod verifier;
@@ -27,6 +28,7 @@ use tokio::time::sleep;
 use uuid::Uuid;
 
 use crate::Backups;
+use crate::proof::Proof;
 use crate::settings::Schedule;
 use crate::status::has_tiered;
 pub(crate) use draft::{is_excluded, name as log_name};
@@ -45,6 +47,7 @@ pub(crate) struct Controller {
     pub(crate) store: Store,
     /// The store from which the cluster was restored.
     pub(crate) parent: Option<Store>,
+    pub(crate) proof: Arc<Proof>,
     pub(crate) cluster_id: String,
 }
 
@@ -180,6 +183,11 @@ impl Controller {
                 Some(schedule) => Box::pin(self.write(&ownership, schedule)).await,
                 None => Box::pin(self.keep(&ownership)).await,
             };
+            // A folder that is not mounted lacks every object.
+            let halt = match halt {
+                Halt::Damaged(_) => self.prove_store().await.err().unwrap_or(halt),
+                halt => halt,
+            };
             if let Halt::Damaged(error) = &halt {
                 self.note_damage(error);
             }
@@ -218,6 +226,11 @@ impl Controller {
             never = Box::pin(verifier.run()) => match never {},
             () = self.watch_store() => Halt::Superseded,
         }
+    }
+
+    /// Fails unless another broker sees this controller's objects now.
+    async fn prove_store(&self) -> Result<(), Halt> {
+        self.proof.ensure_now().await.map_err(Halt::Store)
     }
 
     async fn watch_store(&self) {

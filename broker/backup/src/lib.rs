@@ -142,6 +142,7 @@ impl Backups {
             backups: backups.clone(),
             store,
             parent,
+            proof: participant.proof(),
             cluster_id: parts.cluster_id,
         };
         metrics::register(telemetry, backups.clone(), &participant);

@@ -10,6 +10,8 @@ use broker_partition::tier::Remote;
 use broker_peer::Encode;
 use bytes::Bytes;
 use futures::future::join_all;
+use machine::metadata::archive::{HEALING_LEVEL, Request};
+use machine::metadata::command::Command;
 use machine::metadata::image::Image;
 use model::{Offset, TopicPartition};
 use parking_lot::Mutex;
@@ -142,6 +144,10 @@ impl Participant {
         Arc::clone(self.consolidator.backlog())
     }
 
+    pub(crate) fn proof(&self) -> Arc<Proof> {
+        Arc::clone(&self.proof)
+    }
+
     pub(crate) fn remote(&self) -> Arc<Remote> {
         Arc::clone(&self.remote)
     }
@@ -183,6 +189,19 @@ impl Participant {
         loop {
             sleep(RECHECK_INTERVAL).await;
             self.remote.recheck(tier_of, is_below_local).await;
+            self.lead_only_copies().await;
+        }
+    }
+
+    /// Only a leader uploads. The next election of preferred leaders undoes the change.
+    async fn lead_only_copies(&self) {
+        let metadata = &self.backups.metadata;
+        let (image, by) = (metadata.image(), metadata.this_broker());
+        if image.level >= HEALING_LEVEL {
+            for partition in self.roster.only_copies(&image) {
+                let lead = Command::Archive(Request::Lead { partition, by });
+                let _asked_again_in_the_next_round = metadata.submit(lead).await;
+            }
         }
     }
 

@@ -1,20 +1,24 @@
 //! Proves that this broker and the controller see the same objects. Equal URLs do not: a folder may lack its mount.
 //!
-//! The broker writes a probe with a random name, and the controller looks for it.
+//! The broker writes a probe with a random name, and the controller looks for it. The controller needs one other broker to find its own.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use archive::{Error, Store};
 use broker_metadata as metadata;
 use broker_peer::Mesh;
+use futures::StreamExt as _;
+use futures::stream::FuturesUnordered;
+use machine::metadata::image::{Broker, Image};
 use model::BrokerId;
 use model::archive::ObjectName;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-use crate::protocol::{CHECKS_LEVEL, Question};
+use crate::protocol::{Question, knows_checks};
 
-/// No result is renewed sooner.
+/// A failed proof is not repeated sooner.
 pub(crate) const FRESH: Duration = Duration::from_secs(1);
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -46,7 +50,7 @@ impl Proof {
         }
     }
 
-    /// Set while the controller has not found the last probe.
+    /// Set while no other broker has found the last probe.
     pub(crate) fn problem(&self) -> Option<String> {
         self.problem.lock().clone()
     }
@@ -56,12 +60,20 @@ impl Proof {
         self.ensure_within(self.period).await
     }
 
-    /// Fails unless the controller has found a probe within `age_max`.
+    /// Must precede a deletion of local records, and follow a finding of damage. The folder may have just lost its mount.
+    pub(crate) async fn ensure_now(&self) -> Result<(), Error> {
+        self.ensure_within(Duration::ZERO).await
+    }
+
+    /// Fails unless another broker has found a probe that began at most `age_max` before the call.
     pub(crate) async fn ensure_within(&self, age_max: Duration) -> Result<(), Error> {
+        let called = Instant::now();
         let mut last = self.last.lock().await;
         let (image, this) = (self.metadata.image(), self.metadata.this_broker());
         let controller = self.metadata.controller();
-        if image.level < CHECKS_LEVEL || controller == Some(this) {
+        let witnesses = witnesses(&image, this, controller);
+        let is_known = controller.is_some_and(|id| id == this || image.brokers.contains_key(&id));
+        if is_known && witnesses.is_empty() {
             (*last, *self.problem.lock()) = (None, None);
             return Ok(());
         }
@@ -72,14 +84,18 @@ impl Proof {
             )));
         };
         let age_max = self.problem().map_or(age_max, |_| FRESH);
-        if !last.is_some_and(|(by, at)| by == controller && at.elapsed() < age_max) {
+        if !last.is_some_and(|(by, at)| by == controller && called < at + age_max) {
             let began = Instant::now();
-            let ask = |probe| self.ask(controller, probe);
+            let ask = |probe| self.ask(&witnesses, probe);
             let is_shared = self.store.with_probe(timeline, ask).await?;
             *last = Some((controller, began));
             self.set_problem((!is_shared).then(|| {
+                let pair = match controller == this {
+                    true => format!("the controller, broker {this}, and all other brokers"),
+                    false => format!("broker {this} and the controller, broker {controller},"),
+                };
                 format!(
-                    "broker {this} and the controller, broker {controller}, see different objects at {}, so broker {this} uploads nothing and keeps its records; give all brokers the same store, and check that a folder is mounted on each host",
+                    "{pair} see different objects at {}, so broker {this} uploads nothing and keeps its records; give all brokers the same store, and check that a folder is mounted on each host",
                     self.store.identity()
                 )
             }));
@@ -87,16 +103,28 @@ impl Proof {
         self.problem().map(Error::new).map_or(Ok(()), Err)
     }
 
-    async fn ask(&self, controller: BrokerId, object: ObjectName) -> Result<bool, Error> {
+    /// Whether one of these brokers finds the object. Fails if none answers.
+    async fn ask(&self, witnesses: &[BrokerId], object: ObjectName) -> Result<bool, Error> {
         let question = Question::Has { object };
-        let asked = self.mesh.ask_within(controller, &question, ANSWER_TIMEOUT);
-        let answer: Result<bool, String> = asked.await.unwrap_or_else(|unanswered| {
-            Err(format!(
-                "the controller has not confirmed the store of broker {} ({unanswered}); check that it runs with the same settings",
-                self.metadata.this_broker()
-            ))
-        });
-        answer.map_err(Error::new)
+        let ask = |id: &BrokerId| self.mesh.ask_within(*id, &question, ANSWER_TIMEOUT);
+        let mut answers: FuturesUnordered<_> = witnesses.iter().map(ask).collect();
+        let (mut is_answered, mut failure) = (false, String::new());
+        while let Some(answer) = answers.next().await {
+            let answer: Result<bool, String> = answer.unwrap_or_else(|unanswered| {
+                Err(format!(
+                    "no other broker has confirmed the store of broker {} ({unanswered}); check that all run with the same settings",
+                    self.metadata.this_broker()
+                ))
+            });
+            match answer {
+                Ok(true) => return Ok(true),
+                Ok(false) => is_answered = true,
+                Err(error) => failure = error,
+            }
+        }
+        is_answered
+            .then_some(false)
+            .ok_or_else(|| Error::new(failure))
     }
 
     fn set_problem(&self, problem: Option<String>) {
@@ -105,4 +133,18 @@ impl Proof {
             tracing::error!(problem, "the brokers do not share their object store");
         }
     }
+}
+
+/// The brokers that look for the probe of `this`: the controller, or for the controller all others that serve.
+fn witnesses(image: &Image, this: BrokerId, controller: Option<BrokerId>) -> Vec<BrokerId> {
+    let is_asked = |broker: &&Arc<Broker>| match controller == Some(this) {
+        true => broker.id != this && !broker.fenced,
+        false => controller == Some(broker.id),
+    };
+    let asked = image
+        .brokers
+        .values()
+        .filter(is_asked)
+        .map(|broker| broker.id);
+    asked.filter(|id| knows_checks(image, *id)).collect()
 }

@@ -57,7 +57,7 @@ pub(crate) enum Question {
     Observe,
     /// For any broker. The answer is `Option<String>`: why its tiered partitions are not uploaded.
     Tiering,
-    /// For the controller. The answer is `Result<bool, String>`: whether its store has the object.
+    /// For any broker. The answer is `Result<bool, String>`: whether its store has the object.
     Has { object: ObjectName },
     /// For the controller. The answer is a [`Verification`].
     Verification,
@@ -168,7 +168,7 @@ pub(crate) async fn observation(mesh: &Mesh, metadata: &metadata::Handle) -> Obs
 /// The results of the controller's background verification.
 pub(crate) async fn verification(mesh: &Mesh, metadata: &metadata::Handle) -> Option<Verification> {
     let controller = metadata.active_controller()?;
-    if !knows_checks(mesh, &metadata.image(), controller) {
+    if !knows_checks(&metadata.image(), controller) {
         return None;
     }
     let asked = mesh.ask_within(controller, &Question::Verification, OBSERVATION_TIMEOUT);
@@ -181,15 +181,17 @@ pub(crate) async fn tell_unreadable(
     leader: BrokerId,
     ranges: Vec<Unreadable>,
 ) {
-    if knows_checks(mesh, image, leader) {
+    if knows_checks(image, leader) {
         let question = Question::Unreadable { ranges };
         let asked = mesh.ask_within::<_, bool>(leader, &question, OBSERVATION_TIMEOUT);
         let _told_again_in_the_next_round = asked.await;
     }
 }
 
-fn knows_checks(mesh: &Mesh, image: &Image, broker: BrokerId) -> bool {
-    image.level >= CHECKS_LEVEL || broker == mesh.this_broker()
+/// The questions store nothing, so the broker's build decides, and not the cluster's level.
+pub(crate) fn knows_checks(image: &Image, id: BrokerId) -> bool {
+    let broker = image.brokers.get(&id);
+    broker.is_some_and(|broker| broker.levels.contains(CHECKS_LEVEL.0))
 }
 
 /// A problem that a live broker has with its tiered partitions. One that advises giving records up comes last, because

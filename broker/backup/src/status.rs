@@ -158,7 +158,10 @@ pub(crate) fn named(image: &Image, name: &str, backup: &Backup, now_ms: i64) -> 
         (None, _) => NamedBackupState::Pending,
         (Some((id, _)), Some(timeline)) if id == timeline.id => {
             if is_listed(timeline) && keep_until_ms.is_none_or(|until| until >= now_ms) {
-                NamedBackupState::Ready
+                match image.archive.damaged.contains_key(name) {
+                    true => NamedBackupState::Damaged,
+                    false => NamedBackupState::Ready,
+                }
             } else {
                 NamedBackupState::Expired
             }

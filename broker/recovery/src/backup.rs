@@ -36,12 +36,10 @@ fn finding(own: Option<&Timeline>, all: &[Overview], report: &RecoveryReport) ->
         .iter()
         .find(|of| is_own(of))
         .map(|of| of.summary.point.time_ms);
-    // The lost brokers may have begun another timeline. One that overlaps is from another cluster with the same id.
-    let is_successor = |of: &Overview| {
-        of.summary.cluster_id == report.cluster_id
-            && of.window.oldest.map(|oldest| oldest.time_ms)
-                > ended_ms.max(own.map(|own| own.began_ms))
-    };
+    let ended_ms = ended_ms.max(own.map(|own| own.began_ms));
+    // The lost brokers may have begun another timeline.
+    let is_successor =
+        |overview: &Overview| overview.succeeds(&report.cluster_id, ended_ms.unwrap_or(i64::MIN));
     let newest = all
         .iter()
         .rfind(|of| of.window.newest.is_some() && (is_own(of) || is_successor(of)))?;

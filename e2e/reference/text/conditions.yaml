@@ -796,6 +796,9 @@ Backup:
         - The backup waits for the next whole point.
         - If it lasts, see `BackupHealthy` of the `BrokerCluster`.
     Stalled:
+      Damaged:
+        - The point needs an object that is missing or damaged.
+        - Put the object back from a copy of the store, or create another `Backup`.
       Refused:
         - The cluster has no backup, or too many named ones.
         - Set `spec.backup` of the `BrokerCluster`, or delete expired backups.

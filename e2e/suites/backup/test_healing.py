@@ -3,6 +3,7 @@
 import functools
 import json
 import os
+import shutil
 
 from lib.api import Refused
 from lib.case import BACKUP
@@ -14,41 +15,82 @@ from lib.wire import kafka as wire
 # A store is verified once in 48 intervals, so only a request starts a verification.
 RARELY = {"millrace.backup.interval.ms": 3_600_000}
 MANIFEST = b"MRMF"
+OF_HOST = Store("file:///proc/self/cwd/store")
 
 
 class Unshared(Tiering):
-    def test_brokers_with_another_folder_are_named_and_keep_their_records(self):
-        cluster = self.cluster(3, Store("file:///proc/self/cwd/store").settings("millrace.object.store.") | PROMPT | BACKUP)
-        hosts = [self.scratch() for _ in cluster.brokers]
-        for broker, host in zip(cluster.brokers, hosts, strict=True):
-            (host / "store").mkdir()
-            broker.before_exec = functools.partial(os.chdir, host)
-        cluster.start()
+    def hosts(self, settings):
+        """Three brokers that are not started yet. Each reaches the shared folder through a link, which stands for a mount."""
+        cluster = self.cluster(3, OF_HOST.settings("millrace.object.store.") | PROMPT | BACKUP | settings)
+        self.shared, self.mounts = self.scratch(), [self.scratch() / "store" for _ in cluster.brokers]
+        for broker, mount in zip(cluster.brokers, self.mounts, strict=True):
+            mount.symlink_to(self.shared)
+            broker.before_exec = functools.partial(os.chdir, mount.parent)
+        return cluster
+
+    def unmount(self, node):
+        self.relink(node, self.scratch())
+
+    def mount(self, node):
+        self.relink(node, self.shared)
+
+    def relink(self, node, folder):
+        (link := self.mounts[node].with_name("next")).symlink_to(folder)
+        link.replace(self.mounts[node])
+
+    def check_unmounted(self, cluster, node, named):
         topics = [Topic(cluster, f"events-{first}").create(TIERED, [first, (first + 1) % 3, (first + 2) % 3]) for first in range(3)]
+        self.unmount(node)
         for topic in topics:
             topic.write(0, 10)
         cluster.millrace("backup", "create", "unsafe")
 
         def is_reported(status):
-            return status["state"] == "partial" and all("see different objects" in (of["problem"] or "") for of in (status, status["tiering"]))
+            return status["state"] in ("failing", "partial") and named in (status["tiering"]["problem"] or "") + (status["problem"] or "")
 
         status = cluster.await_status("the brokers with another store", is_reported)
         self.assertEqual([backup["state"] for backup in status["backups"]], ["pending"])
-        # Only the controller's uploads count.
-        (tiered,) = until("a tiered topic", lambda: [topic for topic in topics if topic.offset(wire.EARLIEST_LOCAL) == 10])
-        controller = tiered.leader()
-        until("the deletion", lambda: not holders(tiered.segments(controller), value(0)))
-        deleted = [(broker.node, topic.name) for broker in cluster.brokers for topic in topics if not holders(topic.segments(broker), value(0))]
-        self.assertEqual(deleted, [(controller.node, tiered.name)])
+        self.assertTrue(all(holders(topic.segments(cluster.brokers[node]), value(0)) for topic in topics))
 
-        shared = hosts[controller.node] / "store"
-        for host in set(hosts) - {shared.parent}:
-            (host / "store").rename(host / "unmounted")
-            (host / "store").symlink_to(shared)
+        self.mount(node)
         cluster.await_status("the named backup", lambda status: status["backups"][0]["state"] == "ready" and not status["tiering"]["problem"])
         for topic in topics:
             topic.await_tiered()
             self.assertEqual(topic.read(), list(range(10)))
+        return status
+
+    def test_a_follower_with_another_folder_is_named_and_keeps_its_records(self):
+        cluster = self.hosts({})
+        cluster.start()
+        follower = (cluster.answer("cluster")["controller"] + 1) % 3
+        self.check_unmounted(cluster, follower, f"broker {follower} and the controller")
+
+    def test_a_controller_with_another_folder_is_named_and_keeps_its_records(self):
+        cluster = self.hosts({})
+        cluster.start()
+        cluster.await_point()
+        controller = cluster.answer("cluster")["controller"]
+        status = self.check_unmounted(cluster, controller, f"the controller, broker {controller}, and all other brokers")
+        self.assertNotIn("last_damage", status)
+
+    def test_a_cluster_starts_empty_only_if_no_broker_sees_a_backup(self):
+        cluster = self.hosts(OF_HOST.settings("millrace.restore."))
+        cluster.start()
+        cluster.topic("orders")
+        cluster.produce("orders", [b"kept"])
+        cluster.await_point()
+        cluster.kill()
+        for broker in cluster.brokers:
+            shutil.rmtree(broker.data)
+        # The only voter is the controller.
+        cluster.settings["controller.quorum.voters"] = f"0@127.0.0.1:{cluster.brokers[0].ports['PEER']}"
+        cluster.settings["millrace.restore.brokers"] = 3
+        self.unmount(0)
+        cluster.launch()
+        until("the refusal", lambda: "and broker 0 does not" in (cluster.restore_status()["problem"] or ""))
+        self.mount(0)
+        until("the restore", lambda: all(broker.is_ready() for broker in cluster.brokers))
+        self.assertEqual(cluster.values("orders"), [b"kept"])
 
 
 class Tiers(Tiering):
@@ -124,6 +166,43 @@ class Tiers(Tiering):
         topic.write(90, 100)
         self.assertEqual(topic.await_tiered(), 100)
 
+    def test_a_follower_with_the_only_copy_uploads_it_again(self):
+        store = self.folder()
+        topic = Topic(self.tiering(store, 3)).create(TIERED | {"local.retention.ms": -2}, [0, 1, 2])
+        topic.write(0, 10)
+        topic.cluster.kill(2)
+        topic.configure(TIERED)
+        topic.await_tiered()
+        for file in holders(store.files("objects"), value(0)):
+            file.unlink()
+        topic.cluster.launch(2)
+        until("the new slab", lambda: holders(store.files("objects"), value(0)))
+        topic.await_tiered()
+        topic.cluster.await_status("the end of the problem", lambda status: not status["tiering"]["problem"])
+        self.assertEqual(topic.read(), list(range(10)))
+
+    def test_a_restore_opens_without_a_manifest_and_without_the_last_slab(self):
+        for lost, start in ((MANIFEST, 0), (value(15), 20)):
+            with self.subTest(lost[:8]):
+                store = self.folder()
+                topic = Topic(self.tiering(store, settings=BACKUP)).create(TIERED)
+                for first in (0, 10):
+                    topic.write(first, first + 10)
+                    topic.await_tiered()
+                topic.cluster.await_point()
+                topic.cluster.kill()
+                # A parcel has the same records.
+                for file in holders(store.files("objects"), lost):
+                    if lost == MANIFEST or file.name.partition("-")[2][12] == "7":
+                        file.unlink()
+                topic = Topic(self.restored(store, settings=self.folder().settings("millrace.object.store.") | PROMPT | BACKUP))
+                topic.write(20, 30)
+                if start:
+                    topic.cluster.await_status("the loss", lambda status: "is missing" in (status["tiering"]["problem"] or ""))
+                    topic.cluster.millrace("topic", "trim", topic.name, "--before", start)
+                topic.cluster.await_status("the copy", lambda status: not status["tiering"]["problem"] and not status["tiering"]["inherited_partitions"])
+                self.assertEqual(topic.read(), list(range(start, 30)))
+
     def test_a_missing_slab_is_reported_without_a_reader(self):
         store = self.folder()
         topic = self.tiered(store, 3, has_backup=True, count=10)
@@ -193,6 +272,23 @@ class Points(Tiering):
             file.unlink()
         self.assertIn("is missing", self.await_repair()["last_damage"])
         self.check_restore()
+
+    def test_a_named_backup_is_damaged_until_its_object_is_back(self):
+        self.start({})
+        aside = {file: file.rename(self.scratch() / "parcel") for file in self.parcels}
+        self.await_repair()
+        self.name("second")
+
+        def await_states(*wanted):
+            self.running.await_status(f"the states {wanted}", lambda status: tuple(backup["state"] for backup in status["backups"]) == wanted)
+
+        await_states("damaged", "ready")
+        self.running.kill()
+        self.running.start()
+        self.assertRegex(self.running.millrace("backup", "status"), "first +damaged")
+        for file, moved in aside.items():
+            shutil.move(moved, file)
+        await_states("ready", "ready")
 
     def test_lost_points_are_replaced_while_the_controller_runs_and_after_its_start(self):
         self.start({})

@@ -148,7 +148,14 @@ async fn take_over(pass: &mut Pass<'_>, view: &View) -> Result<(), Error> {
         answer => {
             let problem = answer.doing("take over")?.problem;
             let problem = problem.map(|problem| format!("; {problem}"));
-            let message = format!("the standby takes over{}", problem.unwrap_or_default());
+            let problem = problem.unwrap_or_default();
+            if order == TakeOver::FailOver {
+                let loss =
+                    "spec.takeOver fails over: the primary's writes after its last point are lost";
+                pass.took(Note::warning("FailingOver", format!("{loss}{problem}")))
+                    .await;
+            }
+            let message = format!("the standby takes over{problem}");
             Cause::new("TakingOver", message)
         }
     };

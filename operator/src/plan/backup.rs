@@ -81,6 +81,12 @@ pub fn report(named: &NamedBackup) -> (BackupStatus, Summary) {
     let ready = |reason, message| Summary::Ready { reason, message };
     let summary = match named.state {
         NamedBackupState::Ready => ready("Taken", format!("{point} is kept until {until}")),
+        NamedBackupState::Damaged => {
+            let message = format!(
+                "{point} needs a missing or damaged object, which `millrace backup verify` names; put it back, or create another Backup"
+            );
+            Cause::new("Damaged", message).stalled()
+        }
         NamedBackupState::Expired => ready("Expired", format!("{point} is no longer kept")),
         NamedBackupState::EarlierTimeline => earlier(&point),
         NamedBackupState::Pending | NamedBackupState::Unknown => {

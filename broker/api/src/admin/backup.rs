@@ -108,6 +108,8 @@ pub enum NamedBackupState {
     /// It waits for the next whole point.
     Pending,
     Ready,
+    /// The point needs an object that is missing or damaged.
+    Damaged,
     Expired,
     /// The point is in an earlier timeline, from which this cluster deletes nothing.
     EarlierTimeline,

@@ -66,7 +66,10 @@ pub(super) async fn run(jobs: &Jobs) {
 async fn carry_out(jobs: &Jobs, replica: Handle, check: Check) -> (TopicPartition, Duration) {
     let checked = async {
         // A broker with another store must not report the objects that it lacks as damage.
-        jobs.proof.ensure_within(FRESH).await?;
+        match check.has_content {
+            true => jobs.proof.ensure_now().await?,
+            false => jobs.proof.ensure_within(FRESH).await?,
+        }
         jobs.tiers.check(&replica, &check, &jobs.pauses()).await
     };
     let partition = replica.partition();

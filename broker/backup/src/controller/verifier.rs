@@ -24,6 +24,7 @@ use tokio::time::{Instant, sleep_until};
 use uuid::Uuid;
 
 use super::Controller;
+use super::named::NamedChecks;
 use crate::protocol::{self, Unreadable};
 use crate::{clock, yielding};
 
@@ -82,7 +83,7 @@ struct Exchange {
     cleared_index: u64,
 }
 
-/// What one round checks.
+/// The metadata and the point that one round checks.
 struct Scope {
     image: Arc<Image>,
     catalog: Option<Arc<Catalog>>,
@@ -175,15 +176,24 @@ impl<'a> Verifier<'a> {
         let mut images = backups.metadata.watch();
         let mut failed = failed_restores(&backups.metadata.image());
         let mut budget = Budget::new(store.counts().requests);
-        let mut retry = RETRY.0;
+        let mut named = NamedChecks::new(self.controller, self.timeline.clone());
+        let (mut retry, mut is_turn_of_named) = (RETRY.0, true);
         loop {
             let (began, image) = (Instant::now(), backups.metadata.image());
             let before = std::mem::replace(&mut failed, failed_restores(&image));
             let new = failed.iter().filter(|(id, _)| !before.contains_key(*id));
             let reasons: Vec<&str> = new.map(|(_, reason)| reason.as_str()).collect();
             budget.earn(store.counts().requests);
-            let is_clean = Box::pin(self.round(&mut inventory, &reasons)).await;
+            let (is_clean, findings) = Box::pin(self.round(&mut inventory, &reasons)).await;
             self.round_index.send_replace(image.index);
+            Box::pin(named.check_all(findings)).await;
+            // The damaged backups and the samples take turns, because either can use up the budget.
+            if is_clean && budget.has_room() {
+                if is_turn_of_named {
+                    Box::pin(named.recheck_one()).await;
+                }
+                is_turn_of_named = !is_turn_of_named;
+            }
             budget.spend(store.counts().requests);
             let due = match is_clean {
                 true => began + period,
@@ -235,12 +245,15 @@ impl<'a> Verifier<'a> {
         }
     }
 
-    /// `reasons` are those of the restores that have failed since the last round. Returns whether all is verified.
-    async fn round(&self, inventory: &mut Inventory, reasons: &[&str]) -> bool {
+    /// `reasons` are those of the restores that have failed since the last round. Returns whether all is verified,
+    /// and texts that name the missing or damaged objects.
+    async fn round(&self, inventory: &mut Inventory, reasons: &[&str]) -> (bool, BTreeSet<String>) {
         let backups = &self.controller.backups;
         let began_ms = clock::now_ms(&backups.metadata);
         let of_damage = format!("the object {}/", self.timeline.id());
-        if let Some(reason) = reasons.iter().rfind(|reason| reason.contains(&of_damage)) {
+        let with_damage = reasons.iter().filter(|reason| reason.contains(&of_damage));
+        let mut findings: BTreeSet<_> = with_damage.map(|&reason| reason.to_owned()).collect();
+        if let Some(reason) = findings.last() {
             let finding = format!("a restore has failed on {reason}");
             backups.verification.lock().last_damage = Some((finding, began_ms));
         }
@@ -250,12 +263,16 @@ impl<'a> Verifier<'a> {
         // With a short window, a sweep may have deleted what the cluster has ceased to need meanwhile.
         if losses.as_ref().is_ok_and(|losses| !losses.is_empty()) {
             scope = self.scope(inventory);
-            losses = inventory.check(&scope.needed(), &is_suspect).await;
+            losses = match self.controller.proof.ensure_now().await {
+                Ok(()) => inventory.check(&scope.needed(), &is_suspect).await,
+                Err(unproven) => Err(unproven),
+            };
         }
         let failure = losses.as_ref().err();
         backups.verification.lock().failure =
             failure.map(|error| format!("the store cannot be verified: {error}"));
-        match losses.as_deref() {
+        findings.extend(losses.iter().flatten().map(|loss| finding(&loss.error)));
+        let is_clean = match losses.as_deref() {
             Ok([]) => self.clear(&scope, began_ms),
             Ok(losses @ [first, ..]) => {
                 self.report(&scope, first, began_ms);
@@ -263,7 +280,8 @@ impl<'a> Verifier<'a> {
                 false
             }
             Err(_) => false,
-        }
+        };
+        (is_clean, findings)
     }
 
     fn clear(&self, Scope { image, catalog }: &Scope, began_ms: i64) -> bool {
@@ -319,15 +337,13 @@ impl<'a> Verifier<'a> {
 impl Scope {
     fn needed(&self) -> Needed<'_> {
         let (archive, catalog) = (&self.image.archive, self.catalog.as_deref());
-        let mut manifests = Vec::new();
+        let mut manifests = Needed::by_point(catalog).manifests;
         for (log, head) in catalog.iter().flat_map(|catalog| &catalog.heads) {
-            let start = if head.has_base { i64::MIN } else { head.start };
-            manifests.extend(head.base().map(|manifest| (*log, manifest, start)));
             // The next point names it.
             let published = archive.manifests.get(log).copied();
             let next = published.filter(|of| of.end > head.start && Some(*of) != head.base());
             let next = next.filter(|_| archive.tier_of(*log).is_none());
-            manifests.extend(next.map(|manifest| (*log, manifest, start)));
+            manifests.extend(next.map(|manifest| (*log, manifest, Needed::start_of(head))));
         }
         for at in archive.tiers.keys() {
             let tier = archive.tier(*at);

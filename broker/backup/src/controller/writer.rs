@@ -74,6 +74,7 @@ impl<'a> Writer<'a> {
     ) -> Result<Self, Halt> {
         let (controller, token) = (ownership.controller, ownership.token);
         let timeline = ownership.acquire().await?;
+        controller.prove_store().await?;
         let last = ownership.last_point(&timeline).await?;
         let (catalog, is_repairing) = match last {
             None => (None, false),
@@ -151,6 +152,7 @@ impl<'a> Writer<'a> {
     }
 
     async fn take_point(&mut self, oldest: Option<PointRef>) -> Result<(), Halt> {
+        self.controller.proof.ensure().await.map_err(Halt::Store)?;
         if let Some(Catalog { summary, .. }) = &self.catalog
             && let Err(error) = self.timeline.summary(summary.first_needed).await
         {

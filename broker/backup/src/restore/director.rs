@@ -127,6 +127,26 @@ async fn point(
     starting_point::choose(settings, store).await
 }
 
+/// A folder that is not mounted looks like a store without a backup.
+async fn check_same_timelines(
+    restores: &Restores,
+    store: &Store,
+    brokers: &[BrokerId],
+) -> Result<(), Trouble> {
+    let (this, own) = (restores.this(), store.timelines().await?);
+    for broker in brokers.iter().filter(|broker| **broker != this) {
+        let theirs = report::timelines_of(&restores.0.mesh, *broker).await;
+        let theirs = theirs.map_err(Trouble::Passing)?;
+        if let Some(timeline) = theirs.iter().find(|timeline| !own.contains(timeline)) {
+            return Err(Trouble::Passing(format!(
+                "broker {broker} sees timeline {timeline} at {}, and broker {this} does not; give all brokers the same store, and check that a folder is mounted on each host",
+                store.identity()
+            )));
+        }
+    }
+    Ok(())
+}
+
 async fn begin(
     restores: &Restores,
     (settings, store): (&Settings, &Store),
@@ -135,6 +155,7 @@ async fn begin(
 ) -> Result<(), Trouble> {
     let (keys, has_own_store) = (settings.keys(), settings.own_store.is_some());
     let Some(catalog) = point(settings, store, &own).await?.map(Arc::new) else {
+        check_same_timelines(restores, store, &brokers).await?;
         return submit(restores, Request::StartEmpty.into()).await;
     };
     let parent = contents::image(store, &catalog).await?;

@@ -14,10 +14,13 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 const ANSWER_TIMEOUT: Duration = Duration::from_millis(500);
+const LISTING_TIMEOUT: Duration = Duration::from_secs(30);
 
 #[derive(Debug, Serialize, Deserialize)]
 enum Question {
     Report,
+    /// The answer is `Result<Vec<Uuid>, String>`: the timelines in the store that the broker restores from.
+    Timelines,
 }
 
 impl broker_peer::Question for Question {
@@ -56,6 +59,15 @@ pub(super) struct Report {
     pub(super) former_primary: Option<String>,
     /// The handover for which this broker has sent its clients away.
     pub(super) rests: Option<u64>,
+}
+
+/// The timelines that this broker sees in the store of the restore.
+pub(super) async fn timelines_of(mesh: &Mesh, broker: BrokerId) -> Result<Vec<Uuid>, String> {
+    let asked = mesh.ask_within(broker, &Question::Timelines, LISTING_TIMEOUT);
+    let answer = asked
+        .await
+        .unwrap_or_else(|unanswered| Err(unanswered.to_string()));
+    answer.map_err(|error| format!("broker {broker} has not listed the store: {error}"))
 }
 
 /// The steps of a standby that one broker has on its disk.
@@ -128,8 +140,18 @@ impl Reporter {
 
     pub(super) fn serve(&self, mesh: &Mesh) {
         let reporter = self.clone();
-        mesh.serve_questions(move |_: Question| {
-            std::future::ready(Some(Json::encode(&reporter.report())))
+        mesh.serve_questions(move |question: Question| {
+            let reporter = reporter.clone();
+            async move {
+                Some(match question {
+                    Question::Report => Json::encode(&reporter.report()),
+                    Question::Timelines => {
+                        let store = reporter.0.lock().store.clone()?;
+                        let listed = store.timelines().await;
+                        Json::encode(&listed.map_err(|error| error.to_string()))
+                    }
+                })
+            }
         });
     }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use archive::{Catalog, Head, Slab};
+use archive::{Catalog, Head, Slab, sound};
 use broker_partition::tier::Stores;
 use broker_partition::tier::footer::Extra;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
@@ -117,24 +117,35 @@ fn tail_bytes(head: &Head, manifest: &ManifestRef) -> u64 {
 ///
 /// A transaction may span that offset. It was decided before its slab was written, and the footer lists it if it was aborted.
 /// Its later batches open it in the local log, and its marker is in the point.
+///
+/// A lost slab does not hold up the cluster, whichever it is. The status names its records, as in a running cluster.
 async fn local_start(
     store: Stores,
     stored: Stored,
     wanted: i64,
 ) -> Result<(LogKey, LocalStart), Trouble> {
-    let slabs = store.manifest(&stored.manifest).await?.slabs;
-    let is_below = |slab: &&Slab| stored.start.0 < slab.to && slab.to <= wanted;
-    let local_start = match slabs.iter().rfind(is_below) {
-        Some(slab) => LocalStart {
-            offset: slab.to,
-            producers: extra(slab, store.footer(slab).await?.extra)?.producers,
-        },
-        None => LocalStart {
-            offset: stored.start.0,
-            ..LocalStart::default()
-        },
+    let (log, manifest) = (LogKey::Partition(stored.partition), &stored.manifest);
+    let without_producers = |offset| {
+        let producers = Producers::default();
+        Ok((log, LocalStart { offset, producers }))
     };
-    Ok((LogKey::Partition(stored.partition), local_start))
+    let slabs = match store.manifest(manifest).await {
+        Err(error) if error.is_damage() => match store.rebuild(log, manifest).await? {
+            Some(rebuilt) => rebuilt.slabs,
+            None if wanted == manifest.end => return without_producers(wanted),
+            None => return Err(error.into()),
+        },
+        listed => listed?.slabs,
+    };
+    let is_below = |slab: &&Slab| stored.start.0 < slab.to && slab.to <= wanted;
+    let Some(slab) = slabs.iter().rfind(is_below) else {
+        return without_producers(stored.start.0);
+    };
+    let Some(footer) = sound(store.footer(slab).await)? else {
+        return without_producers(slab.to);
+    };
+    let (offset, producers) = (slab.to, extra(slab, footer.extra)?.producers);
+    Ok((log, LocalStart { offset, producers }))
 }
 
 pub(super) fn extra(slab: &Slab, bytes: bytes::Bytes) -> Result<Extra, Trouble> {

@@ -16,6 +16,7 @@ use super::image::{Image, QueueKind};
 use super::{partition, tier};
 
 pub const LEVEL: Level = Level(10);
+pub const HEALING_LEVEL: Level = Level(11);
 /// Each point lists the named backups.
 pub const BACKUPS_MAX: usize = 1_000;
 pub const NAME_BYTES_MAX: usize = 253;
@@ -29,6 +30,9 @@ pub struct Archive {
     pub manifests: OrdMap<LogKey, ManifestRef>,
     #[serde(default)]
     pub backups: OrdMap<Arc<str>, Backup>,
+    /// The named backups of this timeline that need a missing or damaged object, with its path. Needs level 11.
+    #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
+    pub damaged: OrdMap<Arc<str>, String>,
     /// The start of each tiered partition. See [`Self::tier`].
     #[serde(default, with = "super::image::pairs")]
     pub tiers: OrdMap<TopicPartition, Offset>,
@@ -119,6 +123,17 @@ pub enum Request {
     Forget {
         name: String,
     },
+    /// `None` says that the named backup has all its objects again. Skipped if the name was asked for anew.
+    MarkDamage {
+        name: String,
+        asked: u64,
+        object: Option<String>,
+    },
+    /// A follower has tiered records that the store and the leader have lost, and only a leader uploads.
+    Lead {
+        partition: TopicPartition,
+        by: BrokerId,
+    },
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -141,6 +156,7 @@ impl Request {
                 .iter()
                 .map(tier::Change::level)
                 .fold(LEVEL, Ord::max),
+            Self::MarkDamage { .. } | Self::Lead { .. } => HEALING_LEVEL,
             _ => LEVEL,
         }
     }
@@ -230,7 +246,16 @@ pub(super) fn carry_out(
             }
         }
         Request::Name { name, keep_ms } => name_backup(image, &name, keep_ms)?,
-        Request::Forget { name } => drop(image.archive.backups.remove(name.as_str())),
+        Request::Forget { name } => {
+            image.archive.backups.remove(name.as_str());
+            image.archive.damaged.remove(name.as_str());
+        }
+        Request::MarkDamage {
+            name,
+            asked,
+            object,
+        } => mark_damage(&mut image.archive, (&name, asked), object),
+        Request::Lead { partition: at, by } => partition::elect(image, at.topic, at.partition, by),
     }
     Ok(Reply::Done)
 }
@@ -265,6 +290,7 @@ fn begin(image: &mut Image, writer: Uuid, (store, fresh): (String, Uuid), now_ms
 /// The manifests of tiered partitions stay. Their leaders copy the slabs to the next timeline.
 fn abandon(archive: &mut Archive) {
     (archive.timeline, archive.claim) = (None, None);
+    archive.damaged.clear();
     let manifests = archive.manifests.clone().into_iter();
     archive.manifests = manifests.filter(|of| archive.is_only_copy(of.0)).collect();
 }
@@ -283,6 +309,23 @@ fn record(archive: &mut Archive, id: Uuid, point: PointRef, window: Window) {
             let name = named.name.into();
             archive.backups.insert(name, Backup { taken, ..backup });
         }
+    }
+}
+
+fn mark_damage(archive: &mut Archive, (name, asked): (&str, u64), object: Option<String>) {
+    let timeline = archive.timeline.as_ref().map(|timeline| timeline.id);
+    let backup = archive
+        .backups
+        .get(name)
+        .filter(|backup| backup.asked == asked);
+    if backup
+        .and_then(|backup| backup.taken)
+        .is_some_and(|(id, _)| Some(id) == timeline)
+    {
+        match object {
+            Some(object) => archive.damaged.insert(name.into(), object),
+            None => archive.damaged.remove(name),
+        };
     }
 }
 

@@ -98,18 +98,24 @@ pub(super) fn elect_preferred(
         let Some(preferred) = partition.replicas.first().copied() else {
             continue;
         };
-        if partition.leader != Some(preferred)
-            && partition.isr.contains(&preferred)
-            && image.is_active(preferred)
-            && partition.kept_by(preferred).is_none()
-        {
-            let mut changed = Partition::clone(partition);
-            lead(&mut changed, Some(preferred));
-            changed.partition_epoch += 1;
-            replace(image, topic, number, changed);
-        }
+        elect(image, topic, number, preferred);
     }
     Ok(Reply::Done)
+}
+
+/// Does nothing unless the broker is an active follower in the ISR.
+pub(super) fn elect(image: &mut Image, topic: TopicId, number: i32, broker: BrokerId) {
+    if let Ok(partition) = find(image, topic, number)
+        && partition.leader != Some(broker)
+        && partition.isr.contains(&broker)
+        && image.is_active(broker)
+        && partition.kept_by(broker).is_none()
+    {
+        let mut changed = Partition::clone(partition);
+        lead(&mut changed, Some(broker));
+        changed.partition_epoch += 1;
+        replace(image, topic, number, changed);
+    }
 }
 
 /// An operator gives up what the absent and the lost replicas had: partitions without a leader get one

@@ -90,6 +90,16 @@ fn with_advice(finding: &str, end: Offset) -> String {
 }
 
 impl Damage {
+    /// Whether a follower with the records from `local_start` on has lost records that its leader lacks.
+    pub(super) fn needs_follower(
+        &self,
+        start: Offset,
+        local_start: Offset,
+        leader_start: Offset,
+    ) -> bool {
+        self.finding.is_some() && local_start.max(start) < self.offsets.end.min(leader_start)
+    }
+
     /// The cause and the fix, on a replica that has the records from `local_start` on. `leader_start` is 0 on the leader.
     pub(super) fn advice(
         &self,
@@ -100,7 +110,7 @@ impl Damage {
         let Some(finding) = &self.finding else {
             return self.why.clone();
         };
-        if local_start.max(start) < self.offsets.end.min(leader_start) {
+        if self.needs_follower(start, local_start, leader_start) {
             format!(
                 "{finding}: a follower still has records from offset {local_start} on, and uploads them again once it is the leader"
             )
@@ -160,6 +170,10 @@ impl Damages {
         let damages = self.0.range(keys).map(|(_, damage)| damage);
         let of_objects = damages.filter(|damage| damage.finding.is_some());
         of_objects.map(|damage| damage.offsets.clone()).collect()
+    }
+
+    pub(super) fn all(&self) -> impl Iterator<Item = &Damage> {
+        self.0.values()
     }
 
     /// Forgets the ranges whose records are deleted, and returns the first of the others. One with lost producers comes first.

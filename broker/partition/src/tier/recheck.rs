@@ -1,5 +1,6 @@
 //! Reports the damage that readers have met, and reads it again to learn when it is mended.
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -10,7 +11,7 @@ use model::archive::ManifestRef;
 use model::{Offset, TopicPartition};
 
 use super::Remote;
-use super::damage::Failure;
+use super::damage::{Damage, Failure};
 use crate::{Handle, Roster};
 
 impl Roster {
@@ -18,6 +19,23 @@ impl Roster {
     pub fn damage(&self, image: &Image) -> Option<String> {
         self.remote()
             .describe(image, |partition| self.get(partition))
+    }
+
+    /// The partitions of which this broker, as a follower, has records that the store and the leader have lost.
+    pub fn only_copies(&self, image: &Image) -> BTreeSet<TopicPartition> {
+        let damages: Vec<_> = self.remote().damages.lock().all().cloned().collect();
+        let only_copy = |damage: Damage| {
+            let start = image.archive.tier(damage.partition)?.start;
+            let Handle(replica) = self.get(damage.partition)?;
+            let (local, leader) = (
+                replica.reader.start_offset(),
+                replica.pins.checks.leader_start(),
+            );
+            damage
+                .needs_follower(start, local, leader)
+                .then_some(damage.partition)
+        };
+        damages.into_iter().filter_map(only_copy).collect()
     }
 }
 

@@ -4,7 +4,9 @@ use std::ops::Range;
 
 use archive::{Block, Chunk, Error, Footer, Manifest, Slab, Store};
 use bytes::Bytes;
-use model::archive::ManifestRef;
+use model::archive::{LogKey, ManifestRef};
+
+use super::footer::Extra;
 
 /// The object stores of a broker. A read asks `own` first, and `parent` if that fails. Cheap to clone.
 #[derive(Clone, Debug, Default)]
@@ -31,6 +33,23 @@ impl Stores {
     /// No store gives the object.
     pub async fn block(&self, slab: &Slab, block: &Block) -> Result<Chunk, Error> {
         self.read(|store| store.block(slab, block)).await
+    }
+
+    /// A lost manifest, from the footers of its slabs. `None` if no store has them all.
+    ///
+    /// # Errors
+    /// A request has failed.
+    pub async fn rebuild(
+        &self,
+        log: LogKey,
+        lost: &ManifestRef,
+    ) -> Result<Option<Manifest>, Error> {
+        for store in self.own.iter().chain(&self.parent) {
+            if let Some(rebuilt) = store.rebuild(log, lost, ending).await? {
+                return Ok(Some(rebuilt));
+            }
+        }
+        Ok(None)
     }
 
     pub(super) async fn unchecked(&self, slab: &Slab, range: Range<u64>) -> Result<Bytes, Error> {
@@ -75,4 +94,10 @@ impl Stores {
             )
         }))
     }
+}
+
+fn ending(extra: Bytes) -> Option<(i64, Option<i64>)> {
+    let extra = Extra::decode(extra)?;
+    let waits_from = extra.waits.oldest().map(|offset| offset.0);
+    Some((extra.epochs.last()?.0.0.into(), waits_from))
 }

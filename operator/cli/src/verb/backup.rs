@@ -115,6 +115,9 @@ async fn taken(admin: &Admin, name: &str) -> Result<NamedBackup> {
         let status = admin.backup().await?;
         let backup = admin.named_backup(name).await?;
         match (backup.state, status.state) {
+            (NamedBackupState::Damaged, _) => {
+                bail!("the backup '{name}' is damaged; delete it, or use another name")
+            }
             (NamedBackupState::Expired, _) => {
                 bail!("the backup '{name}' has expired; delete it, or use another name")
             }

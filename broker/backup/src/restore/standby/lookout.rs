@@ -86,21 +86,20 @@ pub(super) async fn choose(
     Ok(primary(store, named, (timeline, &image)))
 }
 
-/// The last of `all`, unless another timeline may be from another cluster. Unrelated clusters can share an id, and then their times overlap.
+/// The last of `all`, unless another timeline may be from another cluster.
 fn only_primary<'a>(store: &str, all: &'a [Overview]) -> Result<Option<&'a Overview>, Trouble> {
     let Some((last, others)) = all.split_last() else {
         return Ok(None);
     };
-    let is_earlier = |of: &Overview| {
-        of.summary.cluster_id == last.summary.cluster_id
-            && of.summary.point.time_ms < began_ms(last)
+    let is_earlier = |Overview { summary, .. }: &Overview| {
+        last.succeeds(&summary.cluster_id, summary.point.time_ms)
     };
     if others.iter().all(is_earlier) {
         return Ok(Some(last));
     }
     let describe = |of: &Overview| {
         let (from, to) = (
-            view::time(began_ms(of)),
+            view::time(of.began_ms()),
             view::time(of.summary.point.time_ms),
         );
         let Summary {
@@ -115,10 +114,6 @@ fn only_primary<'a>(store: &str, all: &'a [Overview]) -> Result<Option<&'a Overv
         "several timelines of the object store {store} fit, with the windows {}: name the timeline to follow",
         windows.join(", ")
     )))
-}
-
-fn began_ms(of: &Overview) -> i64 {
-    of.window.oldest.unwrap_or(of.summary.point).time_ms
 }
 
 pub(super) fn primary(
@@ -231,9 +226,9 @@ impl Lookout {
             let Some(overview) = self.store.timeline(id).overview().await? else {
                 continue;
             };
-            let is_later = Some(began_ms(&overview)) > ended_ms;
-            let cluster = self.newest.as_ref().map(|newest| &newest.cluster_id);
-            if is_later && cluster.is_none_or(|of| *of == overview.summary.cluster_id) {
+            let succeeds =
+                |newest: &Source| overview.succeeds(&newest.cluster_id, newest.point.time_ms);
+            if self.newest.as_ref().is_none_or(succeeds) {
                 let Some(image) = newest_image(&self.store, &overview).await? else {
                     continue;
                 };
@@ -242,7 +237,7 @@ impl Lookout {
                 }
             }
             self.dismissed.insert(id);
-            if is_later && ended_ms.is_some() {
+            if ended_ms.is_some_and(|ended_ms| ended_ms < overview.began_ms()) {
                 self.stranger = Some(overview.summary);
             }
         }

@@ -5,7 +5,7 @@
 
 use std::ops::Range;
 
-use archive::{Block, Chunk, Pauses, Slab, Slabs};
+use archive::{Block, Chunk, Pauses, Slab, Slabs, sound};
 use broker_partition::Handle;
 use broker_partition::tier::footer::Extra;
 use broker_partition::tier::{Check, Cursor, Summary};
@@ -135,7 +135,10 @@ impl Mending<'_> {
     async fn manifest(&self, lost: &ManifestRef) -> Result<Option<Vec<Slab>>, Error> {
         let (partition, store) = (self.partition, self.tiers.stores().own.as_ref());
         let store = store.ok_or(Error::Changed)?;
-        let rebuilt = store.rebuild(LogKey::Partition(partition), lost, ending);
+        let rebuilt = self
+            .tiers
+            .stores()
+            .rebuild(LogKey::Partition(partition), lost);
         if let Some(rebuilt) = rebuilt.await? {
             tracing::warn!(%partition, object = %lost.object, "a missing or damaged manifest is rebuilt from its slabs");
             if lost.object.timeline != self.job.to.timeline() {
@@ -337,20 +340,6 @@ impl Mending<'_> {
     fn allow_for(&self, bytes: u64) {
         self.job.to.allow_for(self.tiers.pace().allowance(bytes));
     }
-}
-
-/// `None` for a missing or damaged object.
-fn sound<T>(read: Result<T, archive::Error>) -> Result<Option<T>, archive::Error> {
-    match read {
-        Err(error) if error.is_damage() => Ok(None),
-        read => read.map(Some),
-    }
-}
-
-fn ending(extra: Bytes) -> Option<(i64, Option<i64>)> {
-    let extra = Extra::decode(extra)?;
-    let waits_from = extra.waits.oldest().map(|offset| offset.0);
-    Some((extra.epochs.last()?.0.0.into(), waits_from))
 }
 
 fn offsets(from: i64, to: i64) -> Range<Offset> {

@@ -21,7 +21,7 @@ pub const LEVEL: Level = Level(11);
 pub const EXPIRES: &str = "x-expires";
 pub const OVERFLOW: &str = "x-overflow";
 
-/// What the object had at the point.
+/// The object's settings at the point.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Original {
     /// Of a queue or a stream, as the image stores them.

@@ -86,6 +86,7 @@ pub(super) fn named(backups: &[NamedBackup]) -> Table<5> {
         let state = match backup.state {
             NamedBackupState::Pending => "pending",
             NamedBackupState::Ready => "ready",
+            NamedBackupState::Damaged => "damaged",
             NamedBackupState::Expired => "expired",
             NamedBackupState::EarlierTimeline => "in an earlier timeline",
             NamedBackupState::Unknown => "unknown",

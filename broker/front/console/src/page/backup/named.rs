@@ -107,6 +107,7 @@ fn state(backup: &NamedBackup) -> Span {
     match backup.state {
         NamedBackupState::Pending => Span::badge(Tone::Info, "pending"),
         NamedBackupState::Ready => Span::badge(Tone::Good, "ready"),
+        NamedBackupState::Damaged => Span::badge(Tone::Bad, "damaged"),
         NamedBackupState::Expired => Span::badge(Tone::Warning, "expired"),
         NamedBackupState::EarlierTimeline => Span::tag("in an earlier timeline"),
         NamedBackupState::Unknown => Span::tag("unknown"),
