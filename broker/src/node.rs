@@ -260,15 +260,8 @@ impl Node {
                 sockets::registered(&endpoints),
             );
             tokio::spawn(async move {
-                if !parts
-                    .config
-                    .voters
-                    .iter()
-                    .any(|voter| voter.id == parts.config.node_id)
-                {
-                    let (mesh, metadata) = (parts.mesh.clone(), parts.metadata.clone());
-                    Arc::clone(&witness).await_own_cluster(mesh, metadata).await;
-                }
+                let (mesh, metadata) = (parts.mesh.clone(), parts.metadata.clone());
+                Arc::clone(&witness).await_own_cluster(mesh, metadata).await;
                 let registration = registering.await;
                 tracing::info!(epoch = registration.epoch(), "broker registered");
                 note_life(&parts.data_dir, &witness, registration.epoch()).await;

@@ -58,12 +58,13 @@ impl Login {
         }
     }
 
-    /// A user of the users file.
-    pub(crate) fn of_file(image: &Image, name: &str) -> Self {
-        Self {
-            earlier_deletions: Some(image.security.file_users.deletions(name)),
+    /// A user of the users file. `None` if the file of another broker has lost its line.
+    pub(crate) fn of_file(image: &Image, name: &str) -> Option<Self> {
+        let users = &image.security.file_users;
+        (!users.is_removed(name)).then(|| Self {
+            earlier_deletions: Some(users.deletions(name)),
             ..Self::trusted(name)
-        }
+        })
     }
 
     /// Makes the objects of an import. What they do later needs the rights of `author`.

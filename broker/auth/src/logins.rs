@@ -1,8 +1,7 @@
 //! Who may log in now: the users as their file has them.
 //!
 //! The file is looked at with each login and read again when it has changed, so a change holds from the next
-//! login on. A file that cannot be used changes nothing: the users read last
-//! stay, and the log says why.
+//! login on. A file that cannot be used changes nothing: the users read last stay, and the log says why.
 
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};

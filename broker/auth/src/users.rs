@@ -68,6 +68,11 @@ impl Users {
         }
     }
 
+    /// The user that needs no line, if it is allowed.
+    pub fn built_in(&self) -> Option<&'static str> {
+        self.guest_from_loopback.then_some("guest")
+    }
+
     /// Without the built-in `guest`.
     pub fn file_names(&self) -> impl Iterator<Item = &str> {
         self.by_name.keys().map(String::as_str)

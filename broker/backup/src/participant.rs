@@ -197,8 +197,12 @@ impl Participant {
     async fn lead_only_copies(&self) {
         let metadata = &self.backups.metadata;
         let (image, by) = (metadata.image(), metadata.this_broker());
-        if image.level >= HEALING_LEVEL {
-            for partition in self.roster.only_copies(&image) {
+        let mut partitions = self.roster.only_copies(&image);
+        partitions.retain(|at| image.is_electable(at.topic, at.partition, by));
+        let is_due = image.level >= HEALING_LEVEL && !partitions.is_empty();
+        // A broker with another store lacks every object.
+        if is_due && self.proof.ensure_now().await.is_ok() {
+            for partition in partitions {
                 let lead = Command::Archive(Request::Lead { partition, by });
                 let _asked_again_in_the_next_round = metadata.submit(lead).await;
             }

@@ -23,8 +23,8 @@ use crate::source::Task;
 /// A broker answers [`Progress::Running`] after this time.
 pub(crate) const POLL_WAIT: Duration = Duration::from_secs(2);
 const OBSERVATION_TIMEOUT: Duration = Duration::from_secs(2);
-/// The level of [`Question::Has`] and of the questions after it.
-pub(crate) const CHECKS_LEVEL: Level = Level(11);
+/// Builds with this level answer [`Question::Has`] and the questions after it.
+const CHECKS_LEVEL: Level = Level(11);
 
 /// The steps of one attempt, in their order.
 #[derive(Debug, Serialize, Deserialize)]

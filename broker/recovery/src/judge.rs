@@ -27,6 +27,9 @@ pub(crate) struct Statement {
     /// See [`crate::record::Record::origin`].
     #[serde(default)]
     pub(crate) origin: Option<Uuid>,
+    /// Its configuration names it among the voters.
+    #[serde(default)]
+    pub(crate) is_voter: bool,
     /// The latest forced recovery.
     pub(crate) order: Option<Order>,
     /// Its knowledge of that peer.
@@ -78,6 +81,7 @@ impl Statement {
     }
 }
 
+const OTHER_ORIGIN: &str = "its metadata are those of another cluster with the same id";
 const UNCONFIRMED_RECOVERY: &str = "it reports a forced recovery that no broker at a known address has confirmed; if it is a clone, stop it; otherwise add its address to millrace.cluster.brokers";
 
 /// As [`judge`], for a peer that has dialed this broker. It may be a clone of the cluster that was recovered elsewhere.
@@ -89,7 +93,10 @@ pub(crate) fn judge_caller(own: &Statement, peer: BrokerId, theirs: &Statement) 
     if !is_empty && order.is_some_and(|order| order.is_newer_than(own.order.as_ref())) {
         return Verdict::Refuse(UNCONFIRMED_RECOVERY);
     }
-    judge(own, peer, theirs)
+    match judge(own, peer, theirs) {
+        Verdict::Stop(Stop::EarlierCluster(_)) => Verdict::Refuse(OTHER_ORIGIN),
+        verdict => verdict,
+    }
 }
 
 pub(crate) fn judge(own: &Statement, peer: BrokerId, theirs: &Statement) -> Verdict {
@@ -117,9 +124,11 @@ pub(crate) fn judge(own: &Statement, peer: BrokerId, theirs: &Statement) -> Verd
     let order_id = |statement: &Statement| statement.order.as_ref().map(|order| order.id);
     let origins = own.origin.zip(theirs.origin);
     if order_id(own) == order_id(theirs) && origins.is_some_and(|(ours, theirs)| ours != theirs) {
-        return match theirs.is_serving && !own.is_serving {
+        // A broker without a vote can get a lease from the voters of either cluster.
+        let is_in_charge = |statement: &Statement| statement.is_voter && statement.is_serving;
+        return match is_in_charge(theirs) && !is_in_charge(own) {
             true => Verdict::Stop(Stop::EarlierCluster(peer)),
-            false => Verdict::Refuse("its metadata are those of another cluster with the same id"),
+            false => Verdict::Refuse(OTHER_ORIGIN),
         };
     }
     match (

@@ -29,6 +29,9 @@ pub struct Record {
     /// The origin of the metadata under which this broker last held a lease. Raft cannot tell two clusters with the same id apart.
     #[serde(default)]
     pub(crate) origin: Option<Uuid>,
+    /// By the level of those metadata, every broker makes statements.
+    #[serde(default)]
+    pub(crate) expects_statements: bool,
     /// The verdict that ended the last process, if it outlasts a restart.
     pub(crate) stop: Option<Stop>,
 }

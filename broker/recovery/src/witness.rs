@@ -37,6 +37,7 @@ pub struct Witness {
     /// The end of the write-ahead log when this process started.
     started_at: Position,
     is_new: bool,
+    is_voter: bool,
     fingerprint: Option<Fingerprint>,
     has_ended_in_order: bool,
     /// The life that has registered, until it is stored.
@@ -68,6 +69,7 @@ impl Witness {
         stored: Record,
         storage: &Storage,
         has_ended_in_order: bool,
+        is_voter: bool,
     ) -> Arc<Self> {
         let mut record = stored.clone();
         let is_damaged = record.incarnation().is_none() && record.history.is_cut;
@@ -89,6 +91,7 @@ impl Witness {
         Arc::new(Self {
             dir: dir.to_owned(),
             is_new: is_damaged || (storage.is_blank() && record.history.lives.is_empty()),
+            is_voter,
             record: Mutex::new(record),
             stored: Mutex::new(stored),
             started_at: storage.synced().get(),
@@ -238,6 +241,7 @@ impl Witness {
             is_new: self.is_new && !is_registered,
             kept: (!is_registered).then_some(kept),
             origin: record.origin,
+            is_voter: self.is_voter,
             order: record.order.clone(),
             seen: record.seen.get(&peer).cloned().unwrap_or_default(),
         }

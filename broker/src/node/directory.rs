@@ -48,6 +48,7 @@ pub(super) fn open(config: &Config, data_dir: &Arc<DataDir>) -> anyhow::Result<O
         record,
         &storage,
         super::life::ended_in_order(data_dir).is_some(),
+        config.voters.iter().any(|voter| voter.id == config.node_id),
     );
     Ok(Opened {
         identity,

@@ -168,7 +168,7 @@ descriptions:
   millrace.amqp.read.coalescing: Whether a client that writes many small frames is read in larger batches. A frame then waits up to 2 ms.
   millrace.amqp.replies.bytes.max: Maximum bytes of direct replies that wait for one connection. Further replies are dropped.
   millrace.amqp.transaction.max.bytes: Maximum bytes that one channel may publish in a transaction.
-  millrace.amqp.users.file: Path of the users file. The broker reads it at each login.
+  millrace.amqp.users.file: Path of the users file. A change needs no restart. From feature level 11 on, a user whose line is removed is deleted.
   millrace.amqp.version: RabbitMQ version in the server properties.
   millrace.amqp.waiting.bytes.max: Maximum bytes of frames that wait behind slow methods on one connection. At the limit, the broker stops reading the connection.
   millrace.cluster.brokers: Every broker, as `id@host:port` of its `PEER` listener. A voter with an empty data directory starts a new cluster only after all of them report that they have none.

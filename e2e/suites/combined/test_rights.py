@@ -296,7 +296,7 @@ class WithoutAuthorizer(unittest.TestCase):
         self.assertNotIn("ann", [granted["user"] for granted in self.broker.http("MANAGEMENT", "GET", "/api/permissions", None, GUEST)])
 
         file.write_text(line)
-        self.broker.channel(credentials=pika.PlainCredentials("ann", PASSWORD)).connection.close()
+        until("the login", lambda: self.broker.channel(credentials=pika.PlainCredentials("ann", PASSWORD)), despite=(pika.exceptions.AMQPError,)).connection.close()
         self.assertEqual(self.denial(), "its author 'ann' is deleted")
         self.declare("ann", PASSWORD)
         self.await_fed(2)

@@ -63,7 +63,7 @@ impl Security {
             _ if image.security.has_successor(author) => return Err(deleted(author)),
             Account::Stored { .. } | Account::UsersFile if present.is_stored() => present,
             Account::UsersFile if !image.users.contains_key(name) && is_in_file() => {
-                Login::of_file(&image, name)
+                Login::of_file(&image, name).ok_or_else(|| deleted(author))?
             }
             Account::Named => present,
             Account::Broker => Login::trusted(name),

@@ -76,9 +76,8 @@ impl Security {
         let (of_file, from) = (self.0.logins.users().await, origin.address.ip());
         let image = self.image();
         let Some(known) = image.users.get(user) else {
-            return of_file
-                .allow(user, password, from)
-                .then(|| Login::of_file(&image, user));
+            let is_right = of_file.allow(user, password, from);
+            return Login::of_file(&image, user).filter(|_| is_right);
         };
         let is_right = self.is_password_of(origin, &image, known, password).await;
         (is_right && self.admits_from(&of_file, user, origin))

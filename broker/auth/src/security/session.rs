@@ -281,7 +281,7 @@ impl Security {
         Some(if image.users.contains_key(&user) {
             Login::of(&image, &user, Proof::Password)
         } else {
-            Login::of_file(&image, &user)
+            Login::of_file(&image, &user)?
         })
     }
 

@@ -24,7 +24,7 @@ use tokio::time::{Instant, sleep_until};
 use uuid::Uuid;
 
 use super::Controller;
-use super::named::NamedChecks;
+use super::named::{Findings, NamedChecks};
 use crate::protocol::{self, Unreadable};
 use crate::{clock, yielding};
 
@@ -170,13 +170,20 @@ impl<'a> Verifier<'a> {
     }
 
     pub(super) async fn run(&self) -> Infallible {
+        let named = NamedChecks::new(self.controller, self.timeline.clone());
+        tokio::select! {
+            never = Box::pin(self.run_rounds(&named)) => never,
+            never = Box::pin(named.run()) => never,
+        }
+    }
+
+    async fn run_rounds(&self, named: &NamedChecks<'_>) -> Infallible {
         let (backups, store) = (&self.controller.backups, &self.controller.store);
         let period = backups.settings.verification_period();
         let mut inventory = Inventory::new(self.timeline.clone(), self.controller.parent.clone());
         let mut images = backups.metadata.watch();
         let mut failed = failed_restores(&backups.metadata.image());
         let mut budget = Budget::new(store.counts().requests);
-        let mut named = NamedChecks::new(self.controller, self.timeline.clone());
         let (mut retry, mut is_turn_of_named) = (RETRY.0, true);
         loop {
             let (began, image) = (Instant::now(), backups.metadata.image());
@@ -186,7 +193,7 @@ impl<'a> Verifier<'a> {
             budget.earn(store.counts().requests);
             let (is_clean, findings) = Box::pin(self.round(&mut inventory, &reasons)).await;
             self.round_index.send_replace(image.index);
-            Box::pin(named.check_all(findings)).await;
+            named.note_round(findings);
             // The damaged backups and the samples take turns, because either can use up the budget.
             if is_clean && budget.has_room() {
                 if is_turn_of_named {
@@ -245,14 +252,13 @@ impl<'a> Verifier<'a> {
         }
     }
 
-    /// `reasons` are those of the restores that have failed since the last round. Returns whether all is verified,
-    /// and texts that name the missing or damaged objects.
-    async fn round(&self, inventory: &mut Inventory, reasons: &[&str]) -> (bool, BTreeSet<String>) {
+    /// `reasons` are those of the restores that have failed since the last round. Returns whether all is verified, and the damage.
+    async fn round(&self, inventory: &mut Inventory, reasons: &[&str]) -> (bool, Findings) {
         let backups = &self.controller.backups;
         let began_ms = clock::now_ms(&backups.metadata);
         let of_damage = format!("the object {}/", self.timeline.id());
         let with_damage = reasons.iter().filter(|reason| reason.contains(&of_damage));
-        let mut findings: BTreeSet<_> = with_damage.map(|&reason| reason.to_owned()).collect();
+        let mut findings: Findings = with_damage.map(|&reason| reason.to_owned()).collect();
         if let Some(reason) = findings.last() {
             let finding = format!("a restore has failed on {reason}");
             backups.verification.lock().last_damage = Some((finding, began_ms));

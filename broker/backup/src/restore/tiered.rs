@@ -129,10 +129,14 @@ async fn local_start(
         let producers = Producers::default();
         Ok((log, LocalStart { offset, producers }))
     };
+    let with_lost_producers = |offset: i64| {
+        tracing::warn!(partition = %stored.partition, offset, "a tiered object is missing or damaged, so a producer's retry of a batch below this offset may be stored twice");
+        without_producers(offset)
+    };
     let slabs = match store.manifest(manifest).await {
         Err(error) if error.is_damage() => match store.rebuild(log, manifest).await? {
             Some(rebuilt) => rebuilt.slabs,
-            None if wanted == manifest.end => return without_producers(wanted),
+            None if wanted == manifest.end => return with_lost_producers(wanted),
             None => return Err(error.into()),
         },
         listed => listed?.slabs,
@@ -142,7 +146,7 @@ async fn local_start(
         return without_producers(stored.start.0);
     };
     let Some(footer) = sound(store.footer(slab).await)? else {
-        return without_producers(slab.to);
+        return with_lost_producers(slab.to);
     };
     let (offset, producers) = (slab.to, extra(slab, footer.extra)?.producers);
     Ok((log, LocalStart { offset, producers }))

@@ -16,6 +16,7 @@ use super::image::{Image, QueueKind};
 use super::{partition, tier};
 
 pub const LEVEL: Level = Level(10);
+/// Has [`Request::MarkDamage`], [`Request::Lead`], and entries of a manifest that end inside their slab.
 pub const HEALING_LEVEL: Level = Level(11);
 /// Each point lists the named backups.
 pub const BACKUPS_MAX: usize = 1_000;

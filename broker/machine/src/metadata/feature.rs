@@ -33,7 +33,8 @@
 //! Level 11 also has the mandates of fed queues and of jobs ([`super::security::Mandate`]).
 //! Level 11 also restores an object under its old name as the [`super::restore::original`].
 //! Level 11 also lets a cluster with the keys of a restore start empty, and a mirror follow again after a forced recovery.
-//! From it on, the times of points may go back, brokers prove their store, and an entry of a manifest may end inside its slab.
+//! From it on, the times of points may go back, and the backup heals as [`super::archive::HEALING_LEVEL`] says.
+//! Level 11 also has the names in the users files ([`super::security::FileUsers`]).
 //! From level 11 on, compaction also purges tombstones and markers while a replica is outside the ISR.
 //!
 //! A new cluster is at the newest level from its first broker on, as Kafka formats them.
@@ -102,7 +103,7 @@ fn level_of(command: &Command) -> i16 {
         Command::Archive(request) => request.level().0,
         Command::Restore(request) => request.level().0,
         Command::Security(super::security::Request::ReportFileUsers { .. }) => {
-            super::security::SUCCESSORS_LEVEL.0
+            super::security::DELETIONS_LEVEL.0
         }
         Command::Link(_) => super::link::LEVEL.0,
         Command::Seal(_) | Command::DeleteUnusedExchange { .. } => super::seal::LEVEL.0,

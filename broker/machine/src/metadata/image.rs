@@ -119,7 +119,7 @@ pub struct Image {
 }
 
 /// Which metadata these are: the registration that they began with. Other metadata, as of a cluster that
-/// was set up anew, give the same epochs again, but began at another time. No rule depends on it.
+/// was set up anew, give the same epochs again, but began at another time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Origin {
     /// Of the first broker.

@@ -103,13 +103,22 @@ pub(super) fn elect_preferred(
     Ok(Reply::Done)
 }
 
-/// Does nothing unless the broker is an active follower in the ISR.
+impl Image {
+    /// Whether the broker is an active follower in the partition's ISR.
+    pub fn is_electable(&self, topic: TopicId, number: i32, broker: BrokerId) -> bool {
+        find(self, topic, number).is_ok_and(|partition| {
+            partition.leader != Some(broker)
+                && partition.isr.contains(&broker)
+                && self.is_active(broker)
+                && partition.kept_by(broker).is_none()
+        })
+    }
+}
+
+/// Does nothing unless [`Image::is_electable`].
 pub(super) fn elect(image: &mut Image, topic: TopicId, number: i32, broker: BrokerId) {
     if let Ok(partition) = find(image, topic, number)
-        && partition.leader != Some(broker)
-        && partition.isr.contains(&broker)
-        && image.is_active(broker)
-        && partition.kept_by(broker).is_none()
+        && image.is_electable(topic, number, broker)
     {
         let mut changed = Partition::clone(partition);
         lead(&mut changed, Some(broker));

@@ -25,8 +25,8 @@ pub use session::{Session, Sessions};
 /// From this level on the requests may be logged.
 pub const LEVEL: super::feature::Level = super::feature::Level(9);
 
-/// From this level on the metadata tell an author from a later user of its name, also after a restore.
-pub const SUCCESSORS_LEVEL: super::feature::Level = super::feature::Level(11);
+/// From this level on the metadata tell an author from a later user of its name, also after a restore or an edit of the users file.
+pub const DELETIONS_LEVEL: super::feature::Level = super::feature::Level(11);
 
 /// Delegation tokens in one cluster.
 pub const TOKENS_MAX: usize = 10_000;

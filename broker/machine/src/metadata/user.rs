@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use super::command::{Refusal, Reply};
 use super::feature::Level;
 use super::image::{Image, Vhost};
-use super::security::SUCCESSORS_LEVEL;
+use super::security::DELETIONS_LEVEL;
 use super::topology::feed;
 use crate::policy::Source;
 
@@ -157,7 +157,7 @@ pub(super) fn put(image: &mut Image, user: User) -> Reply {
             .insert(Arc::clone(&user.name), image.index);
     }
     let follows_deleted = was_absent && image.users.contains_key(&user.name);
-    if follows_deleted && !user.is_deleted() && image.level >= SUCCESSORS_LEVEL {
+    if follows_deleted && !user.is_deleted() && image.level >= DELETIONS_LEVEL {
         image.security.file_users.count_deletion(&user.name);
     }
     let known = image.users.insert(Arc::clone(&user.name), Arc::new(user));

@@ -142,9 +142,17 @@ fn a_directory_of_an_earlier_cluster_stops_once_the_new_one_serves() {
     let of_origin = |origin: Option<u128>, is_serving| Statement {
         origin: origin.map(Uuid::from_u128),
         is_serving,
+        is_voter: true,
         ..statement(1, &[1])
     };
-    let old = of_origin(Some(1), false);
+    let old = Statement {
+        is_voter: false,
+        ..of_origin(Some(1), true)
+    };
+    let restarted = verdict(&of_origin(Some(2), false), &old);
+    assert_eq!(restarted, Verdict::Refuse(OTHER_ORIGIN));
+    let called = judge_caller(&old, PEER, &of_origin(Some(2), true));
+    assert_eq!(called, Verdict::Refuse(OTHER_ORIGIN));
     assert_eq!(verdict(&old, &of_origin(None, false)), Verdict::Admit);
     assert_eq!(verdict(&old, &of_origin(Some(1), true)), Verdict::Admit);
     assert!(matches!(

@@ -21,6 +21,8 @@ const INTERVAL: Duration = Duration::from_secs(1);
 /// The same while a peer has not registered, so that even a short life is seen.
 const QUICK_INTERVAL: Duration = Duration::from_millis(100);
 const QUICK_POLLS_MAX: u64 = 50;
+/// A longer wait for the cluster is logged.
+const PATIENCE: Duration = Duration::from_secs(10);
 
 impl Witness {
     /// Follows the peers' histories and stores them, for as long as it is polled.
@@ -53,7 +55,7 @@ impl Witness {
         })
     }
 
-    /// Waits until a serving broker has the same metadata, or this broker is the controller.
+    /// On a broker without a vote, waits until a serving broker has the same metadata, or this broker is the controller.
     ///
     /// Voters that have all lost their disks begin a new cluster. A broker that is no voter must not join it with the old metadata.
     pub fn await_own_cluster(
@@ -63,7 +65,17 @@ impl Witness {
     ) -> BoxFuture<'static, ()> {
         Box::pin(async move {
             let this = mesh.this_broker();
-            while self.record.lock().origin.is_some() && metadata.controller() != Some(this) {
+            let needs_check = || {
+                let record = self.record.lock();
+                !self.is_voter && record.origin.is_some() && record.expects_statements
+            };
+            let mut warning_at = Some(Instant::now() + PATIENCE);
+            while needs_check() && metadata.controller() != Some(this) {
+                if warning_at.take_if(|at| *at <= Instant::now()).is_some() {
+                    tracing::warn!(
+                        "this broker waits for a serving broker that confirms its metadata; start the voters"
+                    );
+                }
                 let heard: Vec<(BrokerId, Statement)> =
                     mesh.ask_all(&Ask::Statement(this), INTERVAL).await;
                 let confirms = |(peer, theirs): &(BrokerId, Statement)| {
@@ -86,10 +98,9 @@ impl Witness {
                     let is_current = metadata.freshness(Instant::now()) == Freshness::Current;
                     let is_serving = is_current && self.is_registered.load(Ordering::SeqCst);
                     if is_serving {
-                        // Brokers of lower levels make no statement that could confirm it.
-                        let image = metadata.image();
-                        let origin = image.origin.filter(|_| image.level >= LEVEL);
-                        self.record.lock().origin = origin.map(|origin| origin.incarnation);
+                        let (image, mut record) = (metadata.image(), self.record.lock());
+                        record.origin = image.origin.map(|origin| origin.incarnation);
+                        record.expects_statements = image.level >= LEVEL;
                     }
                     self.is_serving.store(is_serving, Ordering::Relaxed);
                     sleep(if is_serving { INTERVAL } else { QUICK_INTERVAL }).await;

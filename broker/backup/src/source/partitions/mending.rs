@@ -11,6 +11,7 @@ use broker_partition::tier::footer::Extra;
 use broker_partition::tier::{Check, Cursor, Summary};
 use bytes::{Bytes, BytesMut};
 use futures::{StreamExt, stream};
+use machine::metadata::archive::HEALING_LEVEL;
 use machine::metadata::feature::Level;
 use machine::metadata::tier::Tier;
 use model::archive::{LogKey, ManifestRef};
@@ -21,7 +22,6 @@ use super::chunks::{Chunks, Preceded};
 use super::resume::History;
 use super::slabs::{BLOCK_BYTES, Job};
 use super::tiered::{Tiers, retained};
-use crate::protocol::CHECKS_LEVEL;
 use crate::source::{Consolidated, Error, SLAB_BYTES};
 
 /// Blocks that a check reads at once.
@@ -117,7 +117,7 @@ impl Tiers {
             job,
             start: tier.start,
             history: History { epochs, start },
-            may_shorten: level >= CHECKS_LEVEL,
+            may_shorten: level >= HEALING_LEVEL,
         };
         let slabs = match sound(self.stores().manifest(&manifest).await)? {
             Some(listed) => mending.slabs(&listed.slabs, pauses).await?,

@@ -92,10 +92,16 @@ pub fn parts(image: &Image) -> Vec<Arc<str>> {
 impl Image {
     /// Whether no client has left a trace in the metadata. Only such a cluster can be restored. It may have taken points.
     pub fn is_blank(&self) -> bool {
+        let has_no_content = || {
+            let mut genesis = Self::genesis();
+            // The brokers report their users files without a client.
+            genesis.security.file_users = self.security.file_users.clone();
+            self.with_content_of(genesis) == *self
+        };
         self.topics.is_empty()
             && self.archive.backups.is_empty()
             && (self.restore.is_unused() || self.is_restoring())
-            && self.with_content_of(Self::genesis()) == *self
+            && has_no_content()
     }
 
     /// The attempt that has not opened yet, once all of its image is staged.

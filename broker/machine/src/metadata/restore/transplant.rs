@@ -11,7 +11,7 @@ use super::super::archive::Archive;
 use super::super::command::Command;
 use super::super::image::{ConfigResource, Image, Partition, Queue, QueueKind, Topic};
 use super::super::owner::Owner;
-use super::super::security::{SUCCESSORS_LEVEL, Sessions};
+use super::super::security::{DELETIONS_LEVEL, Sessions};
 use super::super::shard::Shard;
 use super::super::topology::{self, SHARD_REPLICAS_MAX};
 use super::super::{partition, recovery};
@@ -47,7 +47,7 @@ pub fn transplant(parent: &Image, own: &Image, brokers: &[BrokerId]) -> Image {
     image.security.file_users.forget_brokers();
     // These are indexes of the parent's log. They would revoke every login.
     let created_at = std::mem::take(&mut image.security.created_at);
-    if image.level >= SUCCESSORS_LEVEL {
+    if image.level >= DELETIONS_LEVEL {
         image.security.restored_created_at.extend(created_at);
     }
     drop_local_configs(&mut image);

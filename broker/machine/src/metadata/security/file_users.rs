@@ -17,6 +17,8 @@ pub struct FileUsers {
     by_broker: OrdMap<BrokerId, FileNames>,
     /// How often each name of a file was deleted. The count tells a user from a later one of its name.
     deletions: OrdMap<Arc<str>, u64>,
+    /// The names that have left a file, and that no file has gained since.
+    removed: FileNames,
 }
 
 impl FileUsers {
@@ -24,9 +26,19 @@ impl FileUsers {
         *self == Self::default()
     }
 
-    /// The names that the broker has last reported, without those that were deleted since.
+    /// The names that the broker has last reported.
     pub fn of_broker(&self, broker: BrokerId) -> FileNames {
         self.by_broker.get(&broker).cloned().unwrap_or_default()
+    }
+
+    /// Whether a line of this name is outdated. Its user has lost its permissions, so a login would get every right.
+    pub fn is_removed(&self, user: &str) -> bool {
+        self.removed.contains(user)
+    }
+
+    /// Whether a file has ever had this name.
+    pub fn knows(&self, user: &str) -> bool {
+        self.deletions.contains_key(user)
     }
 
     pub fn deletions(&self, user: &str) -> u64 {
@@ -38,7 +50,7 @@ impl FileUsers {
     }
 
     pub(super) fn forget_user(&mut self, user: &str) {
-        if self.deletions.contains_key(user) {
+        if self.knows(user) {
             self.count_deletion(user);
         }
     }
@@ -51,27 +63,26 @@ impl FileUsers {
     pub(in crate::metadata) fn forget_brokers(&mut self) {
         self.by_broker.clear();
     }
-
-    /// A broker that returns after the deletion must not delete a later user of the name.
-    fn unlist(&mut self, user: &str) {
-        for (broker, names) in self.by_broker.clone() {
-            self.by_broker.insert(broker, names.without(user));
-        }
-    }
 }
 
 /// A stored user of the same name has replaced the user of the file, and stays.
 pub(super) fn report(image: &mut Image, broker: BrokerId, names: FileNames) {
     let before = image.security.file_users.of_broker(broker);
     for name in before.iter().filter(|name| !names.contains(*name)) {
-        image.security.file_users.unlist(name);
-        if !image.users.contains_key(name) {
+        let is_first = image
+            .security
+            .file_users
+            .removed
+            .insert(Arc::clone(name))
+            .is_none();
+        if is_first && !image.users.contains_key(name) {
             account::erase(image, name);
         }
     }
     let users = &mut image.security.file_users;
-    for name in &names {
+    for name in names.iter().filter(|name| !before.contains(*name)) {
         users.deletions.entry(Arc::clone(name)).or_default();
+        users.removed.remove(name);
     }
     users.by_broker.insert(broker, names);
 }

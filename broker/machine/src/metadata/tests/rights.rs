@@ -220,14 +220,18 @@ fn a_name_that_leaves_a_users_file_is_deleted_once() {
     report(&mut cluster, 2, &["bob"]);
     assert!(!cluster.image.security.has_successor(&first));
 
+    assert!(cluster.image.security.file_users.knows("bob"));
+
     report(&mut cluster, 0, &[]);
+    assert!(cluster.image.security.file_users.is_removed("ann"));
+    report(&mut cluster, 1, &[]);
+    assert_eq!(cluster.image.security.file_users.deletions("ann"), 1);
     report(&mut cluster, 0, &["ann"]);
+    assert!(!cluster.image.security.file_users.is_removed("ann"));
     let second = Author {
         earlier_deletions: cluster.image.security.file_users.deletions("ann"),
         ..first.clone()
     };
-    // This broker was away meanwhile.
-    report(&mut cluster, 1, &[]);
     assert!(cluster.image.security.has_successor(&first));
     assert!(!cluster.image.security.has_successor(&second));
 
@@ -236,6 +240,16 @@ fn a_name_that_leaves_a_users_file_is_deleted_once() {
     assert!(!cluster.image.security.has_successor(&second));
     cluster.apply(Command::Security(Request::user_deletion("ann", false)));
     assert!(cluster.image.security.has_successor(&second));
+}
+
+#[test]
+fn a_users_file_leaves_a_cluster_blank() {
+    let mut image = Image::genesis();
+    image.level = Level(11);
+    let (broker, names) = (BrokerId(0), ["ann"].into_iter().collect());
+    let report = Command::Security(Request::ReportFileUsers { broker, names });
+    image.apply(report, 0, 1);
+    assert!(image.security.file_users.knows("ann") && image.is_blank());
 }
 
 #[test]
