@@ -151,3 +151,25 @@ class SecondLoss(Case):
         east.await_point()
         self.assert_refused(west, timeline)
         self.assertEqual(self.restored(west_store).values("orders"), numbered(150))
+
+    def test_a_failback_works_after_both_clusters_have_recovered_themselves(self):
+        east_store, west_store = self.folder(), self.folder()
+        east = self.backed_up(east_store, 1, {"cluster.id": "east"})
+        east.topic("orders")
+        write_and_back_up(east, numbered(10))
+        west = self.restored(east_store, 1, FOLLOW | west_store.settings(OWN) | BACKUP | {"cluster.id": "west"})
+        east.millrace("restore", "hand-over")
+        west.millrace("restore", "promote")
+        write_and_back_up(west, numbered(20)[10:])
+        for cluster, store in ((east, east_store), (west, west_store)):
+            lose_disks(cluster)
+            cluster.settings |= store.settings(FROM) | {"millrace.restore.follow": "false", "cluster.id": cluster.settings["cluster.id"] + "-again"}
+            cluster.start()
+            cluster.await_point()
+        east.kill()
+        east.settings |= west_store.settings(FROM) | FOLLOW
+        east.launch()
+        until("the failback", lambda: east.restore_status()["phase"] == "following")
+        west.millrace("restore", "hand-over")
+        east.millrace("restore", "promote")
+        self.assertEqual(east.values("orders"), numbered(20))

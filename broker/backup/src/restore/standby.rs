@@ -19,6 +19,7 @@ mod plan;
 mod spool;
 mod staging;
 mod state;
+mod succession;
 pub(super) mod view;
 
 use std::fmt;

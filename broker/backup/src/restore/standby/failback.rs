@@ -19,6 +19,7 @@ use super::super::tiered::Tiered;
 use super::super::trouble::Trouble;
 use super::super::{Restores, Settings, contents, report};
 use super::lookout;
+use super::succession::{self, Life};
 use crate::Backups;
 
 const LOOK_INTERVAL: Duration = Duration::from_secs(2);
@@ -35,6 +36,8 @@ struct Failback<'a> {
     store: Store,
     /// Timelines of other clusters.
     dismissed: BTreeSet<Uuid>,
+    /// Empty until the first look for the new primary.
+    own_lives: Vec<Life>,
     /// The new primary, and the time at which this cluster began to hand over to it.
     found: Option<(Primary, Instant)>,
 }
@@ -51,6 +54,7 @@ pub(in crate::restore) async fn run(restores: &Restores, settings: &Settings, ba
         backups,
         store,
         dismissed: BTreeSet::new(),
+        own_lives: Vec::new(),
         found: None,
     };
     let mut images = metadata.watch();
@@ -81,20 +85,6 @@ pub(in crate::restore) fn is_asked(image: &Image, settings: &Settings) -> bool {
     let own = image.restore.taken_over.and(image.restore.cluster.as_ref());
     let has_old_keys = own.is_some_and(|attempt| attempt.store == settings.store());
     settings.follows && !image.is_restoring() && (!has_old_keys || image.is_handing_over())
-}
-
-/// Whether the cluster of `other` was started from this one, in its present life as a primary.
-fn descends(other: &Image, (own, cluster_id): (&Image, &str), is_named: bool) -> bool {
-    let began_ms = |of: &Image| {
-        of.restore
-            .cluster
-            .as_ref()
-            .map(|of| of.source.point.time_ms)
-    };
-    let parent = other.restore.cluster.as_ref();
-    parent.is_some_and(|attempt| attempt.source.cluster_id == cluster_id)
-        && began_ms(other) > began_ms(own)
-        && (is_named || other.restore.taken_over.is_some())
 }
 
 /// A standby reads only the store of its primary, so it cannot follow a point that names slabs of another timeline.
@@ -204,21 +194,33 @@ impl Failback<'_> {
             crate::clock::now_ms(&self.restores.0.metadata),
             &self.restores.0.config.cluster_id,
         );
+        if self.own_lives.is_empty() {
+            let (cluster_id, image) = (cluster_id.to_string(), own.clone());
+            let lives = succession::lives(self.backups.store(), Life { cluster_id, image });
+            self.own_lives = Box::pin(lives).await?;
+        }
+        self.dismissed
+            .extend(own.archive.timeline.as_ref().map(|timeline| timeline.id));
         let mut ids = store.timelines().await?;
         ids.retain(|id| named.is_none_or(|named| named == *id) && !self.dismissed.contains(id));
         for id in ids {
-            let timeline = store.timeline(id);
-            let Some(overview) = timeline.overview().await? else {
+            let overview = store.timeline(id).overview().await?;
+            let Some(overview) =
+                overview.filter(|overview| now_ms - overview.summary.point.time_ms <= ALIVE_MS)
+            else {
                 continue;
             };
             let Some(image) = lookout::newest_image(store, &overview).await? else {
                 continue;
             };
-            if !descends(&image, (own, cluster_id), named.is_some()) {
-                self.dismissed.insert(id);
-            } else if now_ms - overview.summary.point.time_ms <= ALIVE_MS {
-                return Ok(lookout::primary(store, named, (id, &image)));
+            let primary = lookout::primary(store, named, (id, &image));
+            let cluster_id = overview.summary.cluster_id;
+            let lives =
+                Box::pin(succession::lives(Some(store), Life { cluster_id, image })).await?;
+            if succession::succeeds(&lives, &self.own_lives, named.is_some()) {
+                return Ok(primary);
             }
+            self.dismissed.insert(id);
         }
         Err(Trouble::Passing(format!(
             "no cluster that has taken over from this one backs up to {}, so this cluster keeps its data; promote the standby, or check its backup and millrace.restore.url",
@@ -235,6 +237,7 @@ mod tests {
     use model::archive::PointRef;
 
     use super::super::super::settings::tests::{URL, read};
+    use super::succession::descends;
     use super::*;
 
     fn taken_over(from: &str, time_ms: i64, store: String) -> Image {
