@@ -11,6 +11,7 @@ from backup import Store
 from lib.cluster import Standalone
 from lib.cluster.isolated import Failure
 from lib.servers import object_stores
+from lib.wait import until
 from load import PARTITIONS, TOPIC
 from stage import Stage
 
@@ -103,4 +104,10 @@ def is_parcel(path: str) -> bool:
 
 def end_offsets(settings: dict[str, object]) -> list[int]:
     with contextlib.closing(confluent_kafka.Consumer({**settings, "group.id": "drill"})) as consumer:
-        return [consumer.get_watermark_offsets(confluent_kafka.TopicPartition(TOPIC, partition), 30)[1] for partition in range(PARTITIONS)]
+
+        def ask() -> list[int]:
+            return [consumer.get_watermark_offsets(confluent_kafka.TopicPartition(TOPIC, partition), 30)[1] for partition in range(PARTITIONS)]
+
+        # librdkafka does not repeat this request while a leader changes or opens its log.
+        ends: list[int] = until("the end offsets", ask, despite=(confluent_kafka.KafkaException,))
+        return ends

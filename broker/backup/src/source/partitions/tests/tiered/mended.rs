@@ -4,9 +4,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use broker_partition::tier::footer::Extra;
+use machine::metadata::archive::HEALING_LEVEL;
 
 use super::*;
-use crate::protocol::CHECKS_LEVEL;
 
 impl Rig {
     /// Notes the damage of one slab, and returns the ranges of the next manifest.
@@ -22,7 +22,7 @@ impl Rig {
             manifest: Some(to.manifest(&Manifest { log, slabs }).await.unwrap()),
         };
         let pauses: archive::Pauses = Arc::new(|_| Duration::ZERO);
-        let mended = Box::pin(tiers.mend((PARTITION, tier), CHECKS_LEVEL, &to, &pauses));
+        let mended = Box::pin(tiers.mend((PARTITION, tier), HEALING_LEVEL, &to, &pauses));
         *self.slabs() = mended.await.unwrap()?.slabs;
         Some(self.slabs().iter().map(|of| (of.from, of.to)).collect())
     }
