@@ -1,5 +1,6 @@
 """The limits of producers, transactions, partitions and other Kafka clients, under the memory cap."""
 
+import contextlib
 import hashlib
 import itertools
 import os
@@ -10,6 +11,7 @@ from capped import MIB, Capped, fresh, slow
 from cases import metric
 from kafka.record.default_records import DefaultRecordBatchBuilder
 from lib.clients import send
+from lib.cluster import Single
 from lib.wait import DEADLINE_S, until
 from lib.wire.pipelined import Kafka, array, batch, code, compact_array, compact_string, string, varint
 
@@ -137,14 +139,19 @@ class Producers(Capped):
         request = struct.pack(">iiiib", -1, 0, 0, 100 * MIB, 0) + array([string("orders") + array([struct.pack(">iqi", 0, 0, 100 * MIB)])])
         self.assertTrue(MIB < len(self.enterContext(Kafka(broker)).call(1, 4, request)) <= 55 * MIB)
 
-    def test_16_times_the_size_of_a_large_inflated_batch(self):
-        broker = self.start()
+    def test_an_eighth_of_the_memory_for_a_large_inflated_batch(self):
+        self.check_inflation(self.start(), 63 * MIB, 65 * MIB)
+
+    def test_16_times_the_size_of_a_large_inflated_batch_without_the_cap(self):
+        self.check_inflation(self.enterContext(contextlib.closing(Single())), 80 * MIB, 81 * MIB)
+
+    def check_inflation(self, broker, accepted, refused):
         broker.topic("orders", configs={"max.message.bytes": 6 * MIB})
         producer = broker.producer({"compression.type": "zstd", "message.max.bytes": 90 * MIB})
         # Only the random part takes room in the batch.
-        send(producer, "orders", os.urandom(5 * MIB).ljust(80 * MIB, b"\0"))
+        send(producer, "orders", os.urandom(5 * MIB).ljust(accepted, b"\0"))
         with self.refused("INVALID_RECORD|MSG_SIZE_TOO_LARGE"):
-            send(producer, "orders", os.urandom(5 * MIB).ljust(81 * MIB, b"\0"))
+            send(producer, "orders", os.urandom(5 * MIB).ljust(refused, b"\0"))
 
     def test_1000_fetch_sessions(self):
         broker = self.start()
