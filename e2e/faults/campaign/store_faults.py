@@ -1,6 +1,7 @@
 """The store loses objects, or a broker gets another store. After the cluster's next verification, its newest point must be restorable."""
 
 import contextlib
+import math
 import time
 import urllib.parse
 
@@ -69,7 +70,7 @@ class StoreFaults:
         with contextlib.closing(Standalone(1, keys)) as restored:
             restored.launch()
             try:
-                await_zero("the restore of the newest point", self.patience_s, lambda: not restored.brokers[0].is_ready())
+                await_zero("the restore of the newest point", self.patience_s, lambda: bytes_left(restored))
             except Failure as failure:
                 raise Failure(f"{failure}\n{restored.tails()}") from None
             found = end_offsets(restored.kafka)
@@ -94,6 +95,14 @@ class StoreFaults:
         victims: list[str] = self.stage.dice.sample(candidates(), VICTIMS)
         print("the store loses", *(path.split("/", 4)[4] for path in victims), flush=True)
         return victims
+
+
+def bytes_left(restored: Standalone) -> float:
+    """0 once the broker is ready, and infinite until the restore has chosen its point."""
+    if restored.brokers[0].is_ready():
+        return 0
+    status = restored.restore_status()
+    return 1 + status["bytes_total"] - status["bytes_done"] if status["bytes_total"] else math.inf
 
 
 def is_parcel(path: str) -> bool:
