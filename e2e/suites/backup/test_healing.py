@@ -59,6 +59,23 @@ class Unshared(Tiering):
             self.assertEqual(topic.read(), list(range(10)))
         return status
 
+    def test_brokers_that_each_have_their_own_folder_are_named_and_keep_their_records(self):
+        cluster = self.hosts({})
+        for node in range(3):
+            self.unmount(node)
+        cluster.start()
+        topics = [Topic(cluster, f"events-{first}").create(TIERED, [first, (first + 1) % 3, (first + 2) % 3]) for first in range(3)]
+        for topic in topics:
+            topic.write(0, 10)
+        cluster.millrace("backup", "create", "unsafe")
+
+        def is_reported(status):
+            return status["state"] == "failing" and all("see different objects" in (part["problem"] or "") for part in (status, status["tiering"]))
+
+        status = cluster.await_status("the brokers with another store", is_reported)
+        self.assertEqual([backup["state"] for backup in status["backups"]], ["pending"])
+        self.assertTrue(all(holders(topic.segments(broker), value(0)) for broker in cluster.brokers for topic in topics))
+
     def test_a_follower_with_another_folder_is_named_and_keeps_its_records(self):
         cluster = self.hosts({})
         cluster.start()
