@@ -150,23 +150,15 @@ fn level_too_low() -> String {
 pub(crate) fn named(image: &Image, name: &str, backup: &Backup, now_ms: i64) -> NamedBackup {
     let timeline = image.archive.timeline.as_deref();
     let keep_until_ms = backup.taken.and_then(|(_, at)| backup.keep_until_ms(at));
-    let is_listed = |timeline: &Timeline| {
-        let mut named = timeline.window.named.iter();
-        named.any(|of| of.asked == backup.asked && of.name == name)
-    };
-    let state = match (backup.taken, timeline) {
-        (None, _) => NamedBackupState::Pending,
-        (Some((id, _)), Some(timeline)) if id == timeline.id => {
-            if is_listed(timeline) && keep_until_ms.is_none_or(|until| until >= now_ms) {
-                match image.archive.damaged.contains_key(name) {
-                    true => NamedBackupState::Damaged,
-                    false => NamedBackupState::Ready,
-                }
-            } else {
-                NamedBackupState::Expired
-            }
-        }
-        (Some(_), _) => NamedBackupState::EarlierTimeline,
+    let is_kept = image.archive.keeps(name, backup.asked)
+        && keep_until_ms.is_none_or(|until| until >= now_ms);
+    let is_present = |id| timeline.is_some_and(|timeline| timeline.id == id);
+    let state = match backup.taken {
+        None => NamedBackupState::Pending,
+        Some((id, _)) if is_present(id) && !is_kept => NamedBackupState::Expired,
+        Some(_) if image.archive.damaged.contains_key(name) => NamedBackupState::Damaged,
+        Some((id, _)) if is_present(id) => NamedBackupState::Ready,
+        Some(_) => NamedBackupState::EarlierTimeline,
     };
     NamedBackup {
         name: name.to_owned(),

@@ -14,8 +14,18 @@ from lib.wire import kafka as wire
 
 # A store is verified once in 48 intervals, so only a request starts a verification.
 RARELY = {"millrace.backup.interval.ms": 3_600_000}
+OFTEN = {"millrace.backup.interval.ms": 100}
 MANIFEST = b"MRMF"
 OF_HOST = Store("file:///proc/self/cwd/store")
+
+
+def slabs_with(store, wanted):
+    """A parcel may have the same records."""
+    return [file for file in holders(store.files("objects"), wanted) if file.name.partition("-")[2][12] == "7"]
+
+
+def await_states(cluster, *wanted):
+    cluster.await_status(f"the states {wanted}", lambda status: tuple(backup["state"] for backup in status["backups"]) == wanted)
 
 
 class Unshared(Tiering):
@@ -208,10 +218,8 @@ class Tiers(Tiering):
                     topic.await_tiered()
                 topic.cluster.await_point()
                 topic.cluster.kill()
-                # A parcel has the same records.
-                for file in holders(store.files("objects"), lost):
-                    if lost == MANIFEST or file.name.partition("-")[2][12] == "7":
-                        file.unlink()
+                for file in holders(store.files("objects"), lost) if lost == MANIFEST else slabs_with(store, lost):
+                    file.unlink()
                 topic = Topic(self.restored(store, settings=self.folder().settings("millrace.object.store.") | PROMPT | BACKUP))
                 topic.write(20, 30)
                 if start:
@@ -219,6 +227,37 @@ class Tiers(Tiering):
                     topic.cluster.millrace("topic", "trim", topic.name, "--before", start)
                 topic.cluster.await_status("the copy", lambda status: not status["tiering"]["problem"] and not status["tiering"]["inherited_partitions"])
                 self.assertEqual(topic.read(), list(range(start, 30)))
+
+    def test_a_standby_that_began_without_the_last_slab_gets_its_new_upload(self):
+        topic = self.partly_local()
+        primary = topic.cluster
+        primary.millrace("backup", "create", "before", "--wait")
+        (slab,) = slabs_with(self.store, value(329))
+        slab.unlink()
+        standby = self.restored(self.store, settings=self.folder().settings("millrace.object.store.") | PROMPT | {"millrace.restore.follow": "true"})
+        until("the standby's first step", lambda: standby.restore_status()["phase"] == "following")
+        self.assertEqual(holders(standby.running().data.glob("partitions/*/*.log"), value(329)), [])
+
+        primary.millrace("topic", "trim", topic.name, "--before", self.start)
+        healed = json.loads(primary.millrace("backup", "create", "healed", "--wait", "-o", "json"))["point"]
+        until("the standby's step", lambda: standby.restore_status()["point"]["number"] >= healed["number"])
+        primary.kill()
+        standby.millrace("restore", "fail-over")
+        self.assertEqual(Topic(standby).read(), list(range(self.start, 330)))
+
+    def test_the_loss_of_a_slab_that_only_a_named_backup_needs_is_found(self):
+        store = self.folder()
+        topic = Topic(self.tiering(store, settings=BACKUP | OFTEN)).create(TIERED)
+        cluster = topic.cluster
+        topic.write(0, 10)
+        topic.await_tiered()
+        cluster.millrace("backup", "create", "first", "--wait")
+        cluster.millrace("topic", "delete", topic.name)
+        cluster.millrace("backup", "create", "second", "--wait")
+        (slab,) = slabs_with(store, value(0))
+        slab.unlink()
+        await_states(cluster, "damaged", "ready")
+        self.assertEqual(cluster.status()["state"], "current")
 
     def test_a_missing_slab_is_reported_without_a_reader(self):
         store = self.folder()
@@ -295,17 +334,25 @@ class Points(Tiering):
         aside = {file: file.rename(self.scratch() / "parcel") for file in self.parcels}
         self.await_repair()
         self.name("second")
-
-        def await_states(*wanted):
-            self.running.await_status(f"the states {wanted}", lambda status: tuple(backup["state"] for backup in status["backups"]) == wanted)
-
-        await_states("damaged", "ready")
+        await_states(self.running, "damaged", "ready")
         self.running.kill()
         self.running.start()
         self.assertRegex(self.running.millrace("backup", "status"), "first +damaged")
         for file, moved in aside.items():
             shutil.move(moved, file)
-        await_states("ready", "ready")
+        await_states(self.running, "ready", "ready")
+
+    def test_a_named_backup_stays_damaged_in_an_earlier_timeline(self):
+        self.start(OFTEN)
+        aside = {file: file.rename(self.scratch() / "parcel") for file in self.parcels}
+        await_states(self.running, "damaged")
+        earlier = self.running.status()["timeline"]
+        self.running.millrace("backup", "new-timeline")
+        status = self.running.await_status("the new timeline", lambda status: status["timeline"] not in (None, earlier) and status.get("verified_ms"))
+        self.assertEqual(status["backups"][0]["state"], "damaged")
+        for file, moved in aside.items():
+            shutil.move(moved, file)
+        await_states(self.running, "earlier_timeline")
 
     def test_lost_points_are_replaced_while_the_controller_runs_and_after_its_start(self):
         self.start({})

@@ -170,7 +170,7 @@ impl<'a> Verifier<'a> {
     }
 
     pub(super) async fn run(&self) -> Infallible {
-        let named = NamedChecks::new(self.controller, self.timeline.clone());
+        let named = NamedChecks::new(self.controller);
         tokio::select! {
             never = Box::pin(self.run_rounds(&named)) => never,
             never = Box::pin(named.run()) => never,
@@ -184,7 +184,7 @@ impl<'a> Verifier<'a> {
         let mut images = backups.metadata.watch();
         let mut failed = failed_restores(&backups.metadata.image());
         let mut budget = Budget::new(store.counts().requests);
-        let (mut retry, mut is_turn_of_named) = (RETRY.0, true);
+        let mut retry = RETRY.0;
         loop {
             let (began, image) = (Instant::now(), backups.metadata.image());
             let before = std::mem::replace(&mut failed, failed_restores(&image));
@@ -194,14 +194,20 @@ impl<'a> Verifier<'a> {
             let (is_clean, findings) = Box::pin(self.round(&mut inventory, &reasons)).await;
             self.round_index.send_replace(image.index);
             named.note_round(findings);
-            // The damaged backups and the samples take turns, because either can use up the budget.
-            if is_clean && budget.has_room() {
-                if is_turn_of_named {
-                    Box::pin(named.recheck_one()).await;
-                }
-                is_turn_of_named = !is_turn_of_named;
-            }
             budget.spend(store.counts().requests);
+            let is_asked = |now: &Arc<Image>| {
+                let mut backups = now.archive.backups.values();
+                backups.any(|backup| backup.asked > image.index)
+                    || (failed_restores(now).keys()).any(|id| !failed.contains_key(id))
+            };
+            if is_clean && budget.has_room_for_named() {
+                // The point of a new named backup waits for the next round.
+                tokio::select! {
+                    () = Box::pin(named.recheck_one()) => {}
+                    true = async { images.wait_for(is_asked).await.is_ok() } => {}
+                }
+                budget.spend_on_named(store.counts().requests);
+            }
             let due = match is_clean {
                 true => began + period,
                 false => Instant::now() + retry.min(period),
@@ -210,11 +216,6 @@ impl<'a> Verifier<'a> {
                 RETRY.0
             } else {
                 RETRY.1.min(retry * 2)
-            };
-            let is_asked = |now: &Arc<Image>| {
-                let mut backups = now.archive.backups.values();
-                backups.any(|backup| backup.asked > image.index)
-                    || (failed_restores(now).keys()).any(|id| !failed.contains_key(id))
             };
             tokio::select! {
                 () = sleep_until(due) => {}
@@ -233,7 +234,7 @@ impl<'a> Verifier<'a> {
         let needed = scope.needed();
         while budget.has_room() {
             let is_sound = inventory.sample(&needed, &pauses).await;
-            budget.spend(store.counts().requests);
+            budget.spend_on_sample(store.counts().requests);
             if is_sound != Ok(true) {
                 return is_sound.is_ok();
             }
@@ -416,11 +417,17 @@ struct Budget {
     total: u64,
     /// In requests of other work.
     credit: i64,
+    /// The samples get as many requests as the last check of a named backup has made, before the next one.
+    owed_to_samples: i64,
 }
 
 impl Budget {
     fn new(total: u64) -> Self {
-        Self { total, credit: 0 }
+        Self {
+            total,
+            credit: 0,
+            owed_to_samples: 0,
+        }
     }
 
     /// The requests since the last call were of other work. What the last period has left expires.
@@ -429,8 +436,23 @@ impl Budget {
     }
 
     /// The requests since the last call count as the verification's, also those of concurrent work.
-    fn spend(&mut self, total: u64) {
-        self.credit -= REQUESTS_FOR_ONE * self.advance(total).max(1);
+    /// Returns their number.
+    fn spend(&mut self, total: u64) -> i64 {
+        let requests = self.advance(total).max(1);
+        self.credit -= REQUESTS_FOR_ONE * requests;
+        requests
+    }
+
+    fn spend_on_named(&mut self, total: u64) {
+        self.owed_to_samples = self.spend(total);
+    }
+
+    fn spend_on_sample(&mut self, total: u64) {
+        self.owed_to_samples -= self.spend(total);
+    }
+
+    fn has_room_for_named(&self) -> bool {
+        self.has_room() && self.owed_to_samples <= 0
     }
 
     fn has_room(&self) -> bool {
@@ -461,6 +483,26 @@ mod tests {
             }
         }
         assert!((300..others / 10).contains(&(total - others)), "{total}");
+    }
+
+    #[test]
+    fn costly_named_backups_leave_half_of_the_budget_to_the_samples() {
+        let (mut budget, mut total, mut named, mut sampled) = (Budget::new(0), 0, 0, 0);
+        for _ in 0..1_000 {
+            total += 3 * 48;
+            budget.earn(total);
+            if budget.has_room_for_named() {
+                (total, named) = (total + 200, named + 200);
+                budget.spend_on_named(total);
+            }
+            while budget.has_room() {
+                (total, sampled) = (total + 2, sampled + 2);
+                budget.spend_on_sample(total);
+            }
+        }
+        for requests in [named, sampled] {
+            assert!((3_200..4_000).contains(&requests), "{named} {sampled}");
+        }
     }
 
     #[test]

@@ -31,7 +31,7 @@ pub struct Archive {
     pub manifests: OrdMap<LogKey, ManifestRef>,
     #[serde(default)]
     pub backups: OrdMap<Arc<str>, Backup>,
-    /// The named backups of this timeline that need a missing or damaged object, with its path. Needs level 11.
+    /// The named backups that need a missing or damaged object, with its path. Needs level 11.
     #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
     pub damaged: OrdMap<Arc<str>, String>,
     /// The start of each tiered partition. See [`Self::tier`].
@@ -125,6 +125,7 @@ pub enum Request {
         name: String,
     },
     /// `None` says that the named backup has all its objects again. Skipped if the name was asked for anew.
+    /// Only a backup that the window keeps gets a mark, because a sweep deletes the objects of an expired one.
     MarkDamage {
         name: String,
         asked: u64,
@@ -173,6 +174,12 @@ impl Archive {
 
     pub fn claim_to(&self, timeline: Uuid) -> Option<Claim> {
         self.claim.filter(|claim| claim.timeline == timeline)
+    }
+
+    /// Whether the window of the present timeline has the named backup.
+    pub fn keeps(&self, name: &str, asked: u64) -> bool {
+        let mut named = self.timeline.iter().flat_map(|of| &of.window.named);
+        named.any(|of| of.asked == asked && of.name == name)
     }
 
     fn timeline_mut(&mut self, id: Uuid) -> Option<&mut Timeline> {
@@ -291,7 +298,6 @@ fn begin(image: &mut Image, writer: Uuid, (store, fresh): (String, Uuid), now_ms
 /// The manifests of tiered partitions stay. Their leaders copy the slabs to the next timeline.
 fn abandon(archive: &mut Archive) {
     (archive.timeline, archive.claim) = (None, None);
-    archive.damaged.clear();
     let manifests = archive.manifests.clone().into_iter();
     archive.manifests = manifests.filter(|of| archive.is_only_copy(of.0)).collect();
 }
@@ -311,22 +317,26 @@ fn record(archive: &mut Archive, id: Uuid, point: PointRef, window: Window) {
             archive.backups.insert(name, Backup { taken, ..backup });
         }
     }
+    for name in archive.damaged.clone().keys() {
+        let has_expired = archive.backups.get(name).is_some_and(|backup| {
+            backup.taken.is_some_and(|(of, _)| of == id) && !archive.keeps(name, backup.asked)
+        });
+        if has_expired {
+            archive.damaged.remove(name);
+        }
+    }
 }
 
 fn mark_damage(archive: &mut Archive, (name, asked): (&str, u64), object: Option<String>) {
-    let timeline = archive.timeline.as_ref().map(|timeline| timeline.id);
-    let backup = archive
-        .backups
-        .get(name)
-        .filter(|backup| backup.asked == asked);
-    if backup
-        .and_then(|backup| backup.taken)
-        .is_some_and(|(id, _)| Some(id) == timeline)
-    {
-        match object {
-            Some(object) => archive.damaged.insert(name.into(), object),
-            None => archive.damaged.remove(name),
-        };
+    if archive.backups.get(name).is_none_or(|of| of.asked != asked) {
+        return;
+    }
+    match object {
+        Some(object) if archive.keeps(name, asked) => {
+            archive.damaged.insert(name.into(), object);
+        }
+        Some(_) => {}
+        None => drop(archive.damaged.remove(name)),
     }
 }
 

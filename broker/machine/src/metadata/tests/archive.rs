@@ -2,7 +2,7 @@ use model::archive::{LogKey, ManifestRef, NamedPoint, ObjectName, PointRef, Wind
 use model::{Epoch, TopicPartition};
 
 use super::*;
-use crate::metadata::archive::{BACKUPS_MAX, Publication, Request};
+use crate::metadata::archive::{BACKUPS_MAX, HEALING_LEVEL, Publication, Request};
 
 pub(super) const TIMELINE: Uuid = Uuid::from_u128(7);
 pub(super) const TOPIC: TopicId = TopicId(Uuid::from_u128(1));
@@ -133,6 +133,48 @@ fn a_name_that_is_used_again_does_not_get_the_point_of_its_first_use() {
         let backup = cluster.image.archive.backups.get("nightly");
         let expected = (asked == second).then_some((TIMELINE, point));
         assert_eq!(backup.map(|backup| backup.taken), Some(expected));
+    }
+}
+
+#[test]
+fn a_mark_of_damage_outlasts_the_timeline_but_not_the_expiry() {
+    let mut cluster = backed_up();
+    cluster.image.level = HEALING_LEVEL;
+    let point = |number| PointRef { number, time_ms: 0 };
+    let [kept, expiring] = ["kept", "expiring"].map(|text| {
+        cluster.done(name(text));
+        NamedPoint {
+            name: text.to_owned(),
+            asked: cluster.image.index,
+            point: point(1),
+            keep_until_ms: None,
+        }
+    });
+    let record = |number, named| Request::Record {
+        timeline: TIMELINE,
+        point: point(number),
+        window: Window {
+            named,
+            ..Window::default()
+        },
+    };
+    let mark = |named: &NamedPoint, is_damaged: bool| Request::MarkDamage {
+        name: named.name.clone(),
+        asked: named.asked,
+        object: is_damaged.then(String::new),
+    };
+    for (request, expected) in [
+        (record(1, vec![kept.clone(), expiring.clone()]), ""),
+        (mark(&kept, true), "kept"),
+        (mark(&expiring, true), "expiring kept"),
+        (record(2, vec![kept.clone()]), "kept"),
+        (mark(&expiring, true), "kept"),
+        (Request::Abandon { timeline: TIMELINE }, "kept"),
+        (mark(&kept, false), ""),
+    ] {
+        cluster.done(Command::Archive(request));
+        let marked = Vec::from_iter(cluster.image.archive.damaged.keys().cloned());
+        assert_eq!(marked.join(" "), expected);
     }
 }
 
