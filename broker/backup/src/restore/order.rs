@@ -12,7 +12,7 @@ use machine::metadata::owner::{Kind, Owned, Owner};
 use machine::metadata::restore::job::{self, Job, Order, State, Step};
 use machine::metadata::restore::plan::plan;
 use model::TopicId;
-use model::archive::{LogKey, PointRef};
+use model::archive::LogKey;
 use uuid::Uuid;
 
 use super::report::{self, Reports};
@@ -268,21 +268,27 @@ fn selector(image: &Image, order: &Order) -> Result<Selector, Refused> {
     Ok(Selector { timeline, at })
 }
 
-fn missing(order: &Order, time_ms: i64, last: Option<PointRef>) -> Refused {
+fn missing(order: &Order, time_ms: i64, found: search::Found) -> Refused {
     let Owned { kind, vhost, name } = &order.object;
     let object = match kind {
         Kind::Queue => format!("queue '{name}' in vhost '{vhost}'"),
         _ => format!("topic '{name}'"),
     };
-    let advice = match last {
+    let advice = match found.point {
         Some(last) => format!(
-            "give the time {}, which is the last point that has it",
+            "give the time {}, which is the last point that was found to have it",
             view::time(last.time_ms)
         ),
         None => "check the name, or give a time at which it existed".to_owned(),
     };
+    let caveat = match found.has_skipped {
+        true => {
+            "; the store was slow or has failed, so the search has left out points that may have it"
+        }
+        false => "",
+    };
     Refused::NotFound(format!(
-        "the point of {} has no {object}; {advice}",
+        "the point of {} has no {object}; {advice}{caveat}",
         view::time(time_ms)
     ))
 }

@@ -18,47 +18,54 @@ const SEARCH_TIMEOUT: Duration = Duration::from_secs(10);
 /// An object that lived for a smaller part of the window may be missed.
 const EVEN_PROBES: u64 = 32;
 
-/// The newest point of the timeline that has the object, as far as a bounded search finds it.
-pub(super) async fn last_point_with(
-    store: &Store,
-    timeline: Uuid,
-    object: &Owned,
-) -> Option<PointRef> {
-    let mut found = None;
+/// The result of a bounded search for the newest point that has an object.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Found {
+    pub(super) point: Option<PointRef>,
+    /// The time has run out, or a request has failed.
+    pub(super) has_skipped: bool,
+}
+
+pub(super) async fn last_point_with(store: &Store, timeline: Uuid, object: &Owned) -> Found {
+    let mut found = Found::default();
     let search = Box::pin(search(store, timeline, object, &mut found));
-    drop(timeout(SEARCH_TIMEOUT, search).await);
+    let ended = timeout(SEARCH_TIMEOUT, search).await;
+    found.has_skipped |= !matches!(ended, Ok(Ok(())));
     found
 }
 
-async fn search(
-    store: &Store,
-    id: Uuid,
-    object: &Owned,
-    found: &mut Option<PointRef>,
-) -> Result<(), Trouble> {
+async fn search(store: &Store, id: Uuid, object: &Owned, found: &mut Found) -> Result<(), Trouble> {
     let window = store.timeline(id).overview().await?.map(|of| of.window);
     let Some((oldest, newest)) = window.as_ref().and_then(|of| of.oldest.zip(of.newest)) else {
         return Ok(());
     };
     let mut lacking = newest.number + 1;
     for number in probes(oldest.number, newest.number) {
-        *found = point_with(store, (id, number), object).await;
-        if found.is_some() {
+        if found.note(point_with(store, (id, number), object).await) {
             break;
         }
         lacking = number;
     }
-    while let Some(having) = found
+    while let Some(having) = (found.point)
         .map(|of| of.number)
         .filter(|number| number + 1 < lacking)
     {
         let middle = having.midpoint(lacking);
-        match point_with(store, (id, middle), object).await {
-            Some(point) => *found = Some(point),
-            None => lacking = middle,
+        if !found.note(point_with(store, (id, middle), object).await) {
+            lacking = middle;
         }
     }
     Ok(())
+}
+
+impl Found {
+    /// Returns whether the probed point has the object. A damaged point counts as one without it.
+    fn note(&mut self, probed: Result<Option<PointRef>, Trouble>) -> bool {
+        self.has_skipped |= matches!(probed, Err(Trouble::Passing(_)));
+        let point = probed.ok().flatten();
+        self.point = point.or(self.point);
+        point.is_some()
+    }
 }
 
 /// Numbers from `newest` down: at doubling distances, because most deletions are recent, and evenly over the window.
@@ -74,12 +81,17 @@ fn probes(oldest: u64, newest: u64) -> Vec<u64> {
     distances.into_iter().map(|back| newest - back).collect()
 }
 
-/// A point that cannot be read counts as one without the object.
-async fn point_with(store: &Store, (id, number): (Uuid, u64), object: &Owned) -> Option<PointRef> {
-    let catalog = store.timeline(id).catalog(number).await.ok();
-    let catalog = Arc::new(catalog.filter(|of| of.summary.is_restorable())?);
-    let image = contents::image(store, &catalog).await.ok()?;
-    has(&image, object).then_some(catalog.summary.point)
+async fn point_with(
+    store: &Store,
+    (id, number): (Uuid, u64),
+    object: &Owned,
+) -> Result<Option<PointRef>, Trouble> {
+    let catalog = Arc::new(store.timeline(id).catalog(number).await?);
+    if !catalog.summary.is_restorable() {
+        return Ok(None);
+    }
+    let image = contents::image(store, &catalog).await?;
+    Ok(has(&image, object).then_some(catalog.summary.point))
 }
 
 fn has(image: &Image, Owned { kind, vhost, name }: &Owned) -> bool {
@@ -119,5 +131,18 @@ mod tests {
         let long = probes(1, 60_000);
         assert!(long.starts_with(&[60_000, 59_999, 59_998, 59_996]) && long.ends_with(&[1]));
         assert!(long.len() < 50, "{}", long.len());
+    }
+
+    #[test]
+    fn a_failed_request_is_remembered_and_keeps_the_found_point() {
+        let point = Some(PointRef {
+            number: 1,
+            time_ms: 0,
+        });
+        let mut found = Found::default();
+        assert!(found.note(Ok(point)));
+        assert!(!found.note(Err(Trouble::Damage(String::new()))) && !found.has_skipped);
+        assert!(!found.note(Err(Trouble::Passing(String::new()))) && found.has_skipped);
+        assert_eq!(found.point, point);
     }
 }
