@@ -223,6 +223,8 @@ class Switching(StandbyCase):
         restart(primary, {})
         await_ready(primary)
         self.assertEqual(primary.admin("GET", "handover")["phase"], "final")
+        self.assertIn("handover: the cluster has handed over at", primary.millrace("restore", "status"))
+        self.assertEqual(set(verb(primary, "status")), {"cluster", "jobs"})
         with self.assertRaises(pika.exceptions.AMQPError):
             primary.channel()
         with self.assertRaises(OSError):
@@ -231,6 +233,7 @@ class Switching(StandbyCase):
             primary.topic("later")
 
         self.assertEqual(verb(primary, "hand-over", "--cancel")["phase"], "none")
+        self.assertNotIn("handover", primary.millrace("restore", "status"))
         primary.produce("orders", [b"later"])
         with self.assertRaisesRegex(Refused, "no final point"):
             verb(standby, "promote")

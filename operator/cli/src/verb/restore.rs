@@ -6,7 +6,7 @@ mod job;
 mod standby;
 
 use anyhow::Result;
-use api::admin::{ClusterRestore, RestoreJob, RestoreKind, RestorePhase};
+use api::admin::{ClusterRestore, HandoverPhase, RestoreJob, RestoreKind, RestorePhase};
 use api::client::Admin;
 use clap::Subcommand;
 use serde::Serialize;
@@ -167,9 +167,13 @@ async fn finish(admin: &Admin, format: Format, consent: Consent) -> Result<()> {
 
 async fn status(admin: &Admin, format: Format) -> Result<()> {
     let cluster = admin.cluster_restore().await?;
-    let jobs = match cluster.phase {
-        RestorePhase::Preparing | RestorePhase::Copying | RestorePhase::Following => Vec::new(),
-        _ => admin.restores().await?,
+    let is_open = !matches!(
+        cluster.phase,
+        RestorePhase::Preparing | RestorePhase::Copying | RestorePhase::Following
+    );
+    let jobs = match is_open {
+        true => admin.restores().await?,
+        false => Vec::new(),
     };
     let source = SourceUse::of(admin, &cluster).await?;
     if format != Format::Table {
@@ -182,14 +186,31 @@ async fn status(admin: &Admin, format: Format) -> Result<()> {
             },
         );
     }
+    let handover = match is_open {
+        true => handover_line(admin).await,
+        false => None,
+    };
     let lines = [cluster.message]
         .into_iter()
         .chain(cluster.problem)
-        .chain(cluster.warning);
+        .chain(cluster.warning)
+        .chain(handover);
     for line in lines.chain(source.map(|of| of.sentence())) {
         done(format, &(), &line)?;
     }
     section(&job::table(&jobs))
+}
+
+/// `None` without a handover. A broker of an older release lacks the route.
+async fn handover_line(admin: &Admin) -> Option<String> {
+    let handover = admin.handover().await.ok();
+    let handover = handover.filter(|of| of.phase != HandoverPhase::None)?;
+    let problem = handover.problem.map(|problem| format!("; {problem}"));
+    Some(format!(
+        "handover: {}{}",
+        handover.message,
+        problem.unwrap_or_default()
+    ))
 }
 
 fn note_distance(asked_ms: Option<i64>, point_ms: i64) {
