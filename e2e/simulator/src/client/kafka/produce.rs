@@ -1,0 +1,92 @@
+//! Producer ids, and writes with `acks=all`.
+
+use bytes::Bytes;
+use kafka_wire::Str;
+use kafka_wire::messages::{init_producer_id, produce};
+use simulated_os::random;
+
+use super::{Client, Error, Partition};
+use crate::client::back_off;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Producer {
+    pub(crate) id: i64,
+    pub(crate) epoch: i16,
+}
+
+impl Client {
+    /// Waits for the id of a producer without transactions.
+    pub(crate) async fn new_producer(&mut self) -> Producer {
+        let request = init_producer_id::Request {
+            transactional_id: None,
+            ..Default::default()
+        };
+        loop {
+            match self.call(self.cluster.any_broker().id, 4, &request).await {
+                Ok(answer) if answer.error_code == 0 => {
+                    return Producer {
+                        id: answer.producer_id,
+                        epoch: answer.producer_epoch,
+                    };
+                }
+                _ => back_off().await,
+            }
+        }
+    }
+
+    /// One try, in any version without topic ids. Returns the batch's first offset.
+    pub(crate) async fn produce(
+        &mut self,
+        partition: &Partition,
+        batch: Bytes,
+    ) -> Result<i64, Error> {
+        self.produce_as(None, random::within(3..=12) as i16, partition, batch)
+            .await
+    }
+
+    pub(crate) async fn produce_as(
+        &mut self,
+        transactional_id: Option<Str>,
+        version: i16,
+        partition: &Partition,
+        batch: Bytes,
+    ) -> Result<i64, Error> {
+        let data = produce::PartitionProduceData {
+            index: partition.index,
+            records: Some(batch.into()),
+        };
+        let request = produce::Request {
+            transactional_id,
+            acks: -1,
+            timeout_ms: *random::pick(&[500, 30_000]),
+            topic_data: vec![produce::TopicProduceData {
+                name: partition.topic.clone(),
+                partition_data: vec![data],
+                ..Default::default()
+            }],
+        };
+        let leader = self.leader(partition).await;
+        let offset = self
+            .call(leader.broker, version, &request)
+            .await
+            .and_then(|answer| {
+                let answer = &answer.responses[0].partition_responses[0];
+                Error::of(answer.error_code).map(|()| answer.base_offset)
+            });
+        offset.inspect_err(|_| self.forget_leader(partition))
+    }
+
+    /// Repeats the batch while its error is retriable. Only a batch with a producer id is safe to repeat.
+    pub(crate) async fn produce_until_answered(
+        &mut self,
+        partition: &Partition,
+        batch: Bytes,
+    ) -> Result<i64, Error> {
+        loop {
+            match self.produce(partition, batch.clone()).await {
+                Err(error) if error.is_retriable() => back_off().await,
+                answer => return answer,
+            }
+        }
+    }
+}

@@ -1,0 +1,122 @@
+//! The brokers of one cluster.
+
+mod broker;
+
+use std::cell::RefCell;
+use std::io;
+use std::net::Ipv4Addr;
+use std::path::Path;
+use std::rc::Rc;
+
+use futures::lock::Mutex;
+use serde_json::Value;
+use simulated_os::host::Host;
+use simulated_os::{random, time};
+
+pub(crate) use self::broker::Broker;
+use crate::client::admin;
+use crate::scenario::Settings;
+
+pub(crate) const KAFKA_PORT: u16 = 9092;
+pub(crate) const AMQP_PORT: u16 = 5672;
+pub(crate) const MQTT_PORT: u16 = 1883;
+pub(crate) const ADMIN_PORT: u16 = 9644;
+const PEER_PORT: u16 = 9093;
+
+/// The lists of `/v1/health` that a whole cluster leaves empty.
+const PROBLEMS: [&str; 8] = [
+    "offline",
+    "under_min_isr",
+    "under_replicated",
+    "queues_unavailable",
+    "queues_degraded",
+    "queues_not_fed",
+    "disks_full",
+    "brokers_unanswered",
+];
+
+pub(crate) struct Cluster {
+    pub(crate) brokers: Vec<Rc<Broker>>,
+    /// Locked from a loss of data until the cluster is whole again. The manual promises to survive one loss at a time.
+    pub(crate) loss: Mutex<()>,
+    /// Why [`Self::await_whole`] last had to wait.
+    pub(crate) problem: RefCell<String>,
+}
+
+impl Cluster {
+    /// The hosts are `NAME-0`, `NAME-1` and so on, at `10.0.SUBNET.1` and the next addresses.
+    pub(crate) fn start(
+        (name, subnet): (&str, u8),
+        count: usize,
+        settings: &Settings,
+        binary: &Path,
+        directory: &Path,
+    ) -> io::Result<Rc<Self>> {
+        let address = |id: usize| Ipv4Addr::new(10, 0, subnet, id as u8 + 1);
+        let peers = |count| {
+            (0..count)
+                .map(|id| format!("{id}@{}:{PEER_PORT}", address(id)))
+                .collect::<Vec<_>>()
+                .join(",")
+        };
+        let start = |id| {
+            let (at, mut own) = (address(id), Settings::new());
+            let listeners = format!(
+                "KAFKA://{at}:{KAFKA_PORT},AMQP://{at}:{AMQP_PORT},MQTT://{at}:{MQTT_PORT},ADMIN://{at}:{ADMIN_PORT},PEER://{at}:{PEER_PORT}"
+            );
+            own.extend(
+                [
+                    ("node.id", id.to_string()),
+                    ("cluster.id", name.to_owned()),
+                    ("broker.rack", format!("zone-{}", id % 3)),
+                    ("log.dirs", "data".to_owned()),
+                    ("listeners", listeners),
+                    ("controller.quorum.voters", peers(count.min(3))),
+                    ("millrace.cluster.brokers", peers(count)),
+                ]
+                .map(|(key, value)| (key.to_owned(), value)),
+            );
+            own.extend(settings.clone());
+            let host = Host::new(&format!("{name}-{id}"), at, directory)?;
+            Ok(Broker::start(id as i32, host, binary, own))
+        };
+        Ok(Rc::new(Self {
+            brokers: (0..count).map(start).collect::<io::Result<_>>()?,
+            loss: Mutex::new(()),
+            problem: RefCell::default(),
+        }))
+    }
+
+    pub(crate) fn any_broker(&self) -> &Rc<Broker> {
+        random::pick(&self.brokers)
+    }
+
+    /// Waits until each broker is ready, and reports each replica in sync.
+    pub(crate) async fn await_whole(&self) {
+        while let Err(problem) = self.check_whole().await {
+            self.problem.replace(problem);
+            time::sleep(random::millis(200..=600)).await;
+        }
+    }
+
+    async fn check_whole(&self) -> Result<(), String> {
+        for broker in &self.brokers {
+            let get = async |path: &str| {
+                let answer = admin::call(broker, "GET", path, &Value::Null).await;
+                answer.map_err(|error| format!("{} answers {path} with {error}", broker.host.name))
+            };
+            get("/readyz").await?;
+            let health = get("/v1/health").await?;
+            if let Some(list) = PROBLEMS
+                .iter()
+                .find(|list| health[list]["count"].as_u64() > Some(0))
+            {
+                return Err(format!(
+                    "{} reports {list}: {}",
+                    broker.host.name, health[list]
+                ));
+            }
+        }
+        Ok(())
+    }
+}

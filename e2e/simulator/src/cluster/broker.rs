@@ -1,0 +1,137 @@
+//! One broker, and the task that starts it again as a kubelet would.
+
+use std::cell::{Cell, RefCell};
+use std::fs;
+use std::net::SocketAddrV4;
+use std::os::unix::process::ExitStatusExt as _;
+use std::path::{Path, PathBuf};
+use std::rc::Rc;
+
+use simulated_os::host::Host;
+use simulated_os::process::Process;
+use simulated_os::{Changes, random, task, time, trace};
+
+use crate::check::ensure;
+use crate::scenario::Settings;
+
+const SIGKILL: i32 = 9;
+
+pub(crate) struct Broker {
+    pub(crate) id: i32,
+    pub(crate) host: Rc<Host>,
+    /// The next start reads them.
+    pub(crate) settings: RefCell<Settings>,
+    /// How often its disk was emptied, replaced by an older copy or damaged.
+    pub(crate) disk_losses: Cell<u32>,
+    process: RefCell<Option<Rc<Process>>>,
+    holds: Cell<u32>,
+    exit_permits: Cell<u32>,
+    changes: Changes,
+}
+
+/// Takes back [`Broker::keep_down`] or [`Broker::permit_exits`] when it is dropped.
+#[must_use]
+pub(crate) struct Guard<'a>(&'a Cell<u32>, &'a Changes);
+
+impl Broker {
+    pub(super) fn start(id: i32, host: Rc<Host>, binary: &Path, settings: Settings) -> Rc<Self> {
+        let broker = Rc::new(Self {
+            id,
+            host,
+            settings: RefCell::new(settings),
+            disk_losses: Cell::default(),
+            process: RefCell::default(),
+            holds: Cell::default(),
+            exit_permits: Cell::default(),
+            changes: Changes::default(),
+        });
+        task::spawn(Rc::clone(&broker).supervise(binary.to_owned())).detach();
+        broker
+    }
+
+    pub(crate) fn address(&self, port: u16) -> SocketAddrV4 {
+        SocketAddrV4::new(self.host.address, port)
+    }
+
+    pub(crate) fn process(&self) -> Option<Rc<Process>> {
+        self.process
+            .borrow()
+            .clone()
+            .filter(|process| process.status().is_none())
+    }
+
+    pub(crate) fn kill(&self) {
+        self.process().inspect(|process| process.kill());
+    }
+
+    /// The broker is not started again.
+    pub(crate) fn keep_down(&self) -> Guard<'_> {
+        Guard::new(&self.holds, &self.changes)
+    }
+
+    /// The broker may exit with an error.
+    pub(crate) fn permit_exits(&self) -> Guard<'_> {
+        Guard::new(&self.exit_permits, &self.changes)
+    }
+
+    async fn supervise(self: Rc<Self>, binary: PathBuf) {
+        let name = &self.host.name;
+        loop {
+            self.changes.until(|| self.holds.get() == 0).await;
+            let process = self.spawn(&binary);
+            self.process.replace(Some(Rc::clone(&process)));
+            let status = process.ended().await;
+            trace::note(
+                Rc::clone(name),
+                format_args!("the process has ended with {status}"),
+            );
+            let is_permitted = self.exit_permits.get() > 0 && status.code() == Some(1);
+            ensure!(
+                status.success() || status.signal() == Some(SIGKILL) || is_permitted,
+                "a broker ends only when it is told to, or when its disk fails",
+                "{name} has ended with {status}"
+            );
+            time::sleep(random::millis(if status.code() == Some(1) {
+                500..=3_000
+            } else {
+                10..=300
+            }))
+            .await;
+        }
+    }
+
+    fn spawn(&self, binary: &Path) -> Rc<Process> {
+        let settings = self.settings.borrow();
+        let lines: String = settings
+            .iter()
+            .map(|(key, value)| format!("{key}={value}\n"))
+            .collect();
+        fs::write(self.host.directory().join("properties"), lines)
+            .expect("the host has a directory");
+        // A filter changes the history, because each line of the log is a system call.
+        let variables =
+            Vec::from_iter(std::env::var("RUST_LOG").map(|filter| ("RUST_LOG".to_owned(), filter)));
+        trace::note(Rc::clone(&self.host.name), "the process starts");
+        Process::spawn(
+            &self.host,
+            binary,
+            ["broker", "--config", "properties"],
+            &variables,
+        )
+        .unwrap_or_else(|error| panic!("cannot start {}: {error}", binary.display()))
+    }
+}
+
+impl<'a> Guard<'a> {
+    fn new(count: &'a Cell<u32>, changes: &'a Changes) -> Self {
+        count.set(count.get() + 1);
+        Self(count, changes)
+    }
+}
+
+impl Drop for Guard<'_> {
+    fn drop(&mut self) {
+        self.0.set(self.0.get() - 1);
+        self.1.notify();
+    }
+}

@@ -1,0 +1,79 @@
+//! The faults that lose acknowledged data on one broker. Each waits as the manual tells an administrator to wait.
+
+use std::time::Duration;
+
+use serde_json::Value;
+use simulated_os::time::{now, sleep, timeout};
+use simulated_os::trace;
+
+use super::strike::noted;
+use super::{Fault, Kind};
+use crate::client::{admin, back_off};
+use crate::cluster::{Broker, Cluster};
+
+/// The brokers notice a disk that has gone back by more than about a second.
+const COPY_AGE_MIN: Duration = Duration::from_secs(3);
+/// The end of the run reports a cluster that does not become whole.
+const HEALING_WAIT: Duration = Duration::from_secs(200);
+
+pub(super) async fn strike(cluster: &Cluster, fault: &Fault, end: Duration) {
+    let Some(_one_at_a_time) = timeout(end.saturating_sub(now()), cluster.loss.lock()).await else {
+        return;
+    };
+    let drawn = &cluster.brokers[fault.broker % cluster.brokers.len()];
+    let copy = (fault.kind == Kind::OldDisk)
+        .then(|| drawn.host.disk.snapshot().expect("the disk can be read"));
+    let prepare = async {
+        if copy.is_some() {
+            trace::note(
+                "fault",
+                format_args!("the disk of {} is copied", drawn.host.name),
+            );
+            cluster.await_whole().await;
+            sleep(COPY_AGE_MIN).await;
+        }
+        await_dispensable(cluster, drawn).await;
+        fault.await_event(cluster).await;
+    };
+    if timeout(end.saturating_sub(now()), prepare).await.is_none() {
+        return;
+    }
+    let is_disk = matches!(fault.kind, Kind::LostDisk | Kind::OldDisk);
+    let _permit = is_disk.then(|| drawn.permit_exits());
+    let effect = async {
+        let _down = drawn.keep_down();
+        if is_disk {
+            drawn.kill();
+            drawn.disk_losses.set(drawn.disk_losses.get() + 1);
+            drawn
+                .host
+                .disk
+                .replace(copy)
+                .expect("the disk can be written");
+        }
+        lose_power(drawn, Duration::from_millis(fault.lasts_ms)).await;
+    };
+    noted(fault, drawn, effect).await;
+    timeout(HEALING_WAIT, cluster.await_whole()).await;
+}
+
+pub(super) async fn lose_power(broker: &Broker, lasts: Duration) {
+    let _down = broker.keep_down();
+    broker.host.lose_power().expect("the disk can be written");
+    sleep(lasts).await;
+    broker.host.regain_power();
+}
+
+async fn await_dispensable(cluster: &Cluster, broker: &Broker) {
+    let path = format!("/v1/brokers/{}/verdict", broker.id);
+    loop {
+        cluster.await_whole().await;
+        if admin::try_once(cluster, "GET", &path, &Value::Null)
+            .await
+            .is_ok_and(|verdict| verdict["may_stop"] == true)
+        {
+            return;
+        }
+        back_off().await;
+    }
+}

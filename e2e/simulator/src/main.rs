@@ -1,0 +1,70 @@
+//! Runs whole `millrace` brokers under faults, on a simulated operating system. See README.md.
+//!
+//! ```text
+//! search -> scenario -> run -> cluster, fault, workload -> client -> check
+//! ```
+
+mod check;
+mod client;
+mod cluster;
+mod coverage;
+mod fault;
+mod run;
+mod scenario;
+mod search;
+mod shrink;
+mod workload;
+mod world;
+
+use std::path::PathBuf;
+use std::process::ExitCode;
+
+use clap::{Parser, Subcommand};
+
+use crate::run::Runner;
+use crate::scenario::Choice;
+
+#[derive(Parser)]
+#[command(name = "simulate")]
+struct Options {
+    /// The `millrace` binary
+    #[arg(long, env = "MILLRACE", global = true, default_value = "millrace")]
+    binary: PathBuf,
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(Subcommand)]
+enum Command {
+    /// Run many seeds, and fail if one breaks a rule
+    Seeds(search::Options),
+    /// Run one scenario, and print its timeline
+    Replay(Choice),
+    /// Find a smaller scenario that breaks the same rule, and print the path of its timeline
+    Shrink(Choice),
+    /// Print a scenario as JSON, which `replay` accepts as a file
+    Show(Choice),
+    /// Runs the scenario of the standard input in this process
+    #[command(hide = true)]
+    Child,
+}
+
+fn main() -> anyhow::Result<ExitCode> {
+    let Options { binary, command } = Options::parse();
+    let runner = Runner { binary };
+    let has_passed = match command {
+        Command::Seeds(options) => search::run(&runner, &options)?,
+        Command::Replay(choice) => {
+            let report = runner.run(&choice.scenario()?)?;
+            print!("{}", report.timeline);
+            report.violation.is_none()
+        }
+        Command::Shrink(choice) => shrink::run(&runner, choice.scenario()?).map(|()| true)?,
+        Command::Show(choice) => {
+            println!("{}", serde_json::to_string_pretty(&choice.scenario()?)?);
+            true
+        }
+        Command::Child => runner.run_here()?,
+    };
+    Ok(ExitCode::from(u8::from(!has_passed)))
+}

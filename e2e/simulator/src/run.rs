@@ -1,0 +1,190 @@
+//! Runs one scenario in a child process: load and faults, healing, and the last reading.
+
+use std::fmt::Write as _;
+use std::io::{self, Write as _};
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::rc::Rc;
+use std::time::Duration;
+
+use anyhow::Context as _;
+use futures::future::select;
+use serde::{Deserialize, Serialize};
+use simulated_os::{task, time, trace};
+
+use crate::check::{self, Counts, Violation};
+use crate::cluster::Cluster;
+use crate::scenario::Scenario;
+use crate::world::{Phase, World};
+use crate::{coverage, fault, workload};
+
+/// In simulated time, for each of the start, the healing and the reading.
+const PATIENCE: Duration = Duration::from_secs(400);
+const MEMORY_FOLDER: &str = "/dev/shm";
+
+pub(crate) struct Runner {
+    pub(crate) binary: PathBuf,
+}
+
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Report {
+    pub(crate) violation: Option<Violation>,
+    pub(crate) counts: Counts,
+    /// Equal runs have equal digests.
+    pub(crate) digest: u64,
+    pub(crate) simulated_s: u64,
+    pub(crate) calls: u64,
+    pub(crate) timeline: String,
+}
+
+impl Runner {
+    /// The child's end also ends its brokers.
+    pub(crate) fn run(&self, scenario: &Scenario) -> anyhow::Result<Report> {
+        let directory = tempfile::Builder::new()
+            .prefix("millrace-")
+            .tempdir_in(MEMORY_FOLDER)?;
+        let mut child = Command::new("/proc/self/exe")
+            .arg("child")
+            .env(
+                "MILLRACE",
+                self.binary.canonicalize().with_context(|| {
+                    format!("there is no binary {}; set MILLRACE", self.binary.display())
+                })?,
+            )
+            .current_dir(&directory)
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .spawn()?;
+        child
+            .stdin
+            .take()
+            .context("the input is a pipe")?
+            .write_all(&serde_json::to_vec(scenario)?)?;
+        let output = child.wait_with_output()?;
+        serde_json::from_slice(&output.stdout)
+            .with_context(|| format!("the simulator has failed at seed {}", scenario.seed))
+    }
+
+    pub(crate) fn run_here(self) -> anyhow::Result<bool> {
+        let scenario: Scenario = serde_json::from_reader(io::stdin())?;
+        let (directory, seed) = (std::env::current_dir()?, scenario.seed);
+        trace::note(
+            "run",
+            format_args!(
+                "seed {seed} has {} brokers and the workloads {:?}",
+                scenario.brokers, scenario.workloads
+            ),
+        );
+        task::run(seed, async move {
+            let story = task::spawn(async move { play(scenario, &self.binary, &directory).await });
+            let watch = task::spawn(watch_for_panics());
+            select(select(story, watch), Box::pin(check::failed())).await;
+            let text = serde_json::to_vec(&report()).expect("a report is JSON");
+            let is_written = io::stdout()
+                .write_all(&text)
+                .and_then(|()| io::stdout().flush())
+                .is_ok();
+            // The tasks need no orderly end.
+            std::process::exit(i32::from(!is_written))
+        })
+    }
+}
+
+async fn play(scenario: Scenario, binary: &Path, directory: &Path) {
+    let mut settings = scenario.settings.clone();
+    if scenario.syncs_each_batch {
+        settings.insert("log.flush.interval.messages".into(), "1".into());
+    }
+    let cluster = Cluster::start(
+        ("broker", 0),
+        scenario.brokers,
+        &settings,
+        binary,
+        directory,
+    )
+    .expect("the folders can be made");
+    for broker in &cluster.brokers {
+        broker.host.preempts_one_in.set(scenario.preempts_one_in);
+    }
+    let world = Rc::new(World::new(
+        scenario,
+        cluster,
+        binary.to_owned(),
+        directory.to_owned(),
+    ));
+    await_whole(&world.cluster, "a new cluster forms").await;
+    let start = |name: &String| {
+        let workload =
+            workload::named(name).unwrap_or_else(|| panic!("there is no workload {name}"));
+        (
+            workload.name,
+            task::spawn((workload.run)(Rc::clone(&world))),
+        )
+    };
+    let workloads: Vec<_> = world.scenario.workloads.iter().map(start).collect();
+    fault::inject_all(&world).await;
+    world.enter(Phase::Healing);
+    await_whole(&world.cluster, "the cluster heals after the faults").await;
+    world.enter(Phase::Reading);
+    for (name, running) in workloads {
+        if time::timeout(PATIENCE, running).await.is_none() {
+            return check::fail("each client finishes after the faults", name);
+        }
+        check::count(format!("workload: {name}"));
+    }
+}
+
+async fn await_whole(cluster: &Cluster, rule: &'static str) {
+    if time::timeout(PATIENCE, cluster.await_whole())
+        .await
+        .is_none()
+    {
+        check::fail(rule, cluster.problem.take());
+        std::future::pending().await
+    }
+}
+
+async fn watch_for_panics() {
+    let line = trace::next_line(|line| line.text.contains(" panicked at ")).await;
+    // The message follows on the next line.
+    time::sleep(Duration::from_millis(50)).await;
+    check::fail(
+        "no broker panics",
+        format_args!("{}: {}", line.source, line.text),
+    );
+}
+
+fn report() -> Report {
+    let mut timeline = String::new();
+    trace::with_lines(|lines| {
+        coverage::count_rare_branches(lines);
+        for line in lines {
+            let text = without_timestamp(&line.text).to_owned();
+            writeln!(
+                timeline,
+                "{}",
+                trace::Line {
+                    text,
+                    ..line.clone()
+                }
+            )
+            .expect("a string grows");
+        }
+    });
+    Report {
+        violation: check::violation(),
+        counts: check::counts(),
+        digest: trace::digest(),
+        simulated_s: time::now().as_secs(),
+        calls: trace::calls(),
+        timeline,
+    }
+}
+
+/// The timeline has its own time in front of a broker's line.
+fn without_timestamp(text: &str) -> &str {
+    match text.split_once("Z ") {
+        Some((time, rest)) if time.starts_with("20") && !time.contains(' ') => rest.trim_start(),
+        _ => text,
+    }
+}

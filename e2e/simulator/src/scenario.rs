@@ -1,0 +1,166 @@
+//! What a seed draws before its run: the cluster, its settings, the workloads and the faults.
+
+use std::collections::BTreeMap;
+use std::fs;
+
+use anyhow::Context as _;
+use fastrand::Rng;
+use serde::{Deserialize, Serialize};
+
+use crate::fault::{self, Fault};
+use crate::workload;
+
+/// Lines of a broker's properties file.
+pub(crate) type Settings = BTreeMap<String, String>;
+
+/// A key, and the values that a seed draws from. Each key keeps its default in a third of the seeds.
+pub(crate) type Bounds = &'static [(&'static str, &'static [&'static str])];
+
+/// The manual's promises need three replicas, of which two are in sync.
+const FIXED: &[(&str, &str)] = &[
+    ("default.replication.factor", "3"),
+    ("min.insync.replicas", "2"),
+    ("auto.create.topics.enable", "false"),
+    // A simulated sync reads the whole file.
+    ("millrace.wal.file.bytes", "1048576"),
+    ("log.index.size.max.bytes", "16384"),
+    ("offsets.topic.num.partitions", "2"),
+    ("transaction.state.log.num.partitions", "2"),
+    ("share.coordinator.state.topic.num.partitions", "2"),
+    ("millrace.mqtt.state.topic.partitions", "2"),
+];
+
+const BOUNDS: Bounds = &[
+    ("leader.imbalance.check.interval.seconds", &["1", "10"]),
+    ("log.cleaner.backoff.ms", &["200", "2000"]),
+    ("log.cleaner.delete.retention.ms", &["2000", "20000"]),
+    ("log.cleaner.min.cleanable.ratio", &["0.01"]),
+    ("log.index.interval.bytes", &["64", "512"]),
+    ("log.retention.check.interval.ms", &["300", "3000"]),
+    ("log.roll.ms", &["1000", "5000"]),
+    ("log.segment.delete.delay.ms", &["0", "1000"]),
+    ("millrace.log.open.files", &["4", "16"]),
+    ("millrace.log.scrub.interval.ms", &["5000", "30000"]),
+    ("millrace.log.sync.ms", &["5", "2000"]),
+    ("millrace.log.sync.timeout.ms", &["1000"]),
+    ("millrace.log.tail.bytes", &["0", "4096"]),
+    ("millrace.partition.drivers", &["2"]),
+    ("millrace.partition.readers", &["1", "2"]),
+    ("millrace.partition.syncers", &["1"]),
+    ("millrace.peer.call.timeout.ms", &["2000", "10000"]),
+    ("millrace.peer.suspect.ms", &["300", "2000"]),
+    ("millrace.raft.entry.commands", &["1", "4"]),
+    ("millrace.raft.snapshot.log.bytes", &["2048", "32768"]),
+    ("millrace.wal.files", &["2", "3"]),
+    ("replica.fetch.max.bytes", &["256", "4096"]),
+    ("replica.fetch.wait.max.ms", &["100"]),
+    ("replica.lag.time.max.ms", &["1000", "5000"]),
+];
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Scenario {
+    /// Decides all chance during the run.
+    pub(crate) seed: u64,
+    pub(crate) brokers: usize,
+    pub(crate) settings: Settings,
+    /// Each topic has `flush.messages=1`, so several brokers may lose power at once.
+    pub(crate) syncs_each_batch: bool,
+    /// A thread loses the processor at one in so many system calls.
+    pub(crate) preempts_one_in: u64,
+    pub(crate) workloads: Vec<String>,
+    /// No fault begins later.
+    pub(crate) load_ms: u64,
+    pub(crate) faults: Vec<Fault>,
+}
+
+#[derive(clap::Args)]
+pub(crate) struct Choice {
+    /// A seed, or the JSON file of a scenario
+    scenario: String,
+    #[command(flatten)]
+    only: Only,
+}
+
+#[derive(Clone, Default, clap::Args)]
+pub(crate) struct Only {
+    /// Run these workloads in place of the drawn ones
+    #[arg(long, value_delimiter = ',', value_parser = workload::names())]
+    pub(crate) workloads: Vec<String>,
+    /// Draw the faults from these kinds
+    #[arg(long, value_delimiter = ',')]
+    pub(crate) faults: Vec<fault::Kind>,
+}
+
+impl Choice {
+    pub(crate) fn scenario(&self) -> anyhow::Result<Scenario> {
+        let Choice { scenario, only } = self;
+        if let Ok(seed) = scenario.parse() {
+            return Ok(Scenario::draw(seed, only));
+        }
+        let text = fs::read(scenario)
+            .with_context(|| format!("{scenario} is neither a seed nor a file"))?;
+        serde_json::from_slice(&text).with_context(|| format!("{scenario} is not a scenario"))
+    }
+}
+
+impl Scenario {
+    pub(crate) fn draw(seed: u64, only: &Only) -> Self {
+        let rng = &mut Rng::with_seed(seed);
+        let brokers = [3, 3, 3, 4, 5][rng.usize(..5)];
+        let syncs_each_batch = rng.u8(..3) == 0;
+        let preempts_one_in = [u64::MAX, 5_000, 500][rng.usize(..3)];
+        let load_ms = rng.u64(15_000..=60_000);
+        let faults = fault::draw(&mut rng.fork(), load_ms, &only.faults);
+        let mut settings: Settings = FIXED
+            .iter()
+            .map(|&(key, value)| (key.into(), value.into()))
+            .collect();
+        draw_bounds(rng, BOUNDS, &mut settings);
+        let workloads = match only.workloads.is_empty() {
+            true => workload::draw(rng),
+            false => only.workloads.clone(),
+        };
+        for workload in workloads.iter().filter_map(|name| workload::named(name)) {
+            settings.extend(
+                workload
+                    .settings
+                    .iter()
+                    .map(|&(key, value)| (key.into(), value.into())),
+            );
+            draw_bounds(rng, workload.bounds, &mut settings);
+        }
+        Self {
+            seed,
+            brokers,
+            settings,
+            syncs_each_batch,
+            preempts_one_in,
+            workloads,
+            load_ms,
+            faults,
+        }
+    }
+
+    /// The settings that a smaller scenario may leave out.
+    pub(crate) fn optional_settings(&self) -> Vec<String> {
+        let workloads = self
+            .workloads
+            .iter()
+            .filter_map(|name| workload::named(name));
+        let needed: Vec<_> = FIXED
+            .iter()
+            .chain(workloads.flat_map(|workload| workload.settings))
+            .collect();
+        let is_optional = |key: &&String| needed.iter().all(|(needed, _)| needed != key);
+        self.settings.keys().filter(is_optional).cloned().collect()
+    }
+}
+
+fn draw_bounds(rng: &mut Rng, bounds: Bounds, settings: &mut Settings) {
+    for (key, values) in bounds {
+        let value = values[rng.usize(..values.len())];
+        if rng.u8(..3) > 0 {
+            settings.insert((*key).to_owned(), value.to_owned());
+        }
+    }
+}

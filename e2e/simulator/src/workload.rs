@@ -1,0 +1,66 @@
+//! The features that a seed draws from. Each workload loads the cluster, and judges what its own clients saw.
+
+mod administration;
+mod records;
+
+use std::rc::Rc;
+
+use clap::builder::PossibleValuesParser;
+use fastrand::Rng;
+use futures::future::LocalBoxFuture;
+
+use crate::check::Excuse;
+use crate::scenario::Bounds;
+use crate::world::World;
+
+pub(crate) const ALL: &[Workload] = &[records::WORKLOAD, administration::WORKLOAD];
+
+pub(crate) struct Workload {
+    pub(crate) name: &'static str,
+    /// Broker settings that it needs.
+    pub(crate) settings: &'static [(&'static str, &'static str)],
+    pub(crate) bounds: Bounds,
+    /// Names given to `check::count`. A long search fails if one never occurred.
+    pub(crate) expects: &'static [&'static str],
+    #[cfg_attr(
+        not(test),
+        expect(dead_code, reason = "a test compares them with the manual")
+    )]
+    pub(crate) excuses: &'static [Excuse],
+    /// Starts when the cluster has formed, and ends after its last check in `Phase::Reading`.
+    pub(crate) run: fn(Rc<World>) -> LocalBoxFuture<'static, ()>,
+}
+
+pub(crate) fn names() -> PossibleValuesParser {
+    PossibleValuesParser::new(ALL.iter().map(|workload| workload.name))
+}
+
+pub(crate) fn named(name: &str) -> Option<&'static Workload> {
+    ALL.iter().find(|workload| workload.name == name)
+}
+
+/// A few workloads, and administration beside half of the seeds.
+pub(crate) fn draw(rng: &mut Rng) -> Vec<String> {
+    let mut names: Vec<_> = ALL.iter().map(|workload| workload.name).collect();
+    names.retain(|name| *name != administration::WORKLOAD.name);
+    rng.shuffle(&mut names);
+    names.truncate(rng.usize(1..=4));
+    names.extend(rng.bool().then_some(administration::WORKLOAD.name));
+    names.into_iter().map(str::to_owned).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_excuse_quotes_the_manual() {
+        for Excuse { name, page, words } in ALL.iter().flat_map(|workload| workload.excuses) {
+            let text = std::fs::read_to_string(format!("../../docs/{page}")).unwrap();
+            assert!(
+                text.replace('\n', " ").contains(words),
+                "{name}: {page} lacks \"{words}\""
+            );
+        }
+    }
+}
