@@ -1,7 +1,9 @@
 //! The features that a seed draws from. Each workload loads the cluster, and judges what its own clients saw.
 
 mod administration;
+mod groups;
 mod records;
+mod register;
 
 use std::rc::Rc;
 
@@ -13,7 +15,11 @@ use crate::check::Excuse;
 use crate::scenario::Bounds;
 use crate::world::World;
 
-pub(crate) const ALL: &[Workload] = &[records::WORKLOAD, administration::WORKLOAD];
+pub(crate) const ALL: &[Workload] = &[
+    records::WORKLOAD,
+    groups::WORKLOAD,
+    administration::WORKLOAD,
+];
 
 pub(crate) struct Workload {
     pub(crate) name: &'static str,

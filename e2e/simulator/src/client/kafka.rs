@@ -1,7 +1,9 @@
 //! A Kafka client: a connection to each broker, and a cache of leaders that it keeps until a request fails.
 
 pub(crate) mod fetch;
+pub(crate) mod group;
 pub(crate) mod produce;
+pub(crate) mod rotation;
 pub(crate) mod topic;
 
 use std::collections::BTreeMap;
