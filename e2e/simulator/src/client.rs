@@ -1,6 +1,7 @@
 //! Small clients of the wire protocols. They run as tasks of the simulation, and judge nothing but the framing.
 
 pub(crate) mod admin;
+pub(crate) mod amqp;
 pub(crate) mod kafka;
 
 use std::net::Ipv4Addr;

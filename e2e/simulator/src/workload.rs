@@ -2,6 +2,7 @@
 
 mod administration;
 mod groups;
+mod queues;
 mod records;
 mod register;
 
@@ -18,6 +19,7 @@ use crate::world::World;
 pub(crate) const ALL: &[Workload] = &[
     records::WORKLOAD,
     groups::WORKLOAD,
+    queues::WORKLOAD,
     administration::WORKLOAD,
 ];
 
