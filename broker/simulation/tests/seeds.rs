@@ -126,7 +126,9 @@ fn no_seed_breaks_a_promise() {
 fn no_mirror_differs_from_its_source() {
     let first = number("SEED");
     let count = number("SEEDS").unwrap_or(SEEDS) / SEEDS_PER_MIRROR;
-    let seeds = first.map_or(0..count, |seed| seed..seed + 1);
+    let seeds = first.map_or(0..count, |seed| {
+        seed..seed + number("SEEDS").map_or(1, |_| count)
+    });
     let mut events = BTreeMap::new();
     for seed in seeds {
         let outcome = run_mirror(seed, std::env::var("TRACE").is_ok());

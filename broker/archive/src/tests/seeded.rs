@@ -1,4 +1,4 @@
-//! Random histories. `SEEDS=1000` runs more of them.
+//! Random histories. `SEEDS=1000` runs more of them, from `SEED` on.
 
 use std::time::Duration;
 
@@ -13,7 +13,9 @@ const WINDOW_MS: i64 = 120 * MINUTE_MS;
 const GRACE: Duration = Duration::from_secs(20 * 60);
 
 fn seeds() -> std::ops::Range<u64> {
-    0..std::env::var("SEEDS").map_or(3, |count| count.parse().unwrap())
+    let number = |name, default| std::env::var(name).map_or(default, |text| text.parse().unwrap());
+    let first = number("SEED", 0);
+    first..first + number("SEEDS", 3)
 }
 
 async fn sweep(cluster: &Cluster, sweeper: &mut Sweeper) -> Result<u64, Error> {

@@ -1,6 +1,6 @@
 //! Five members on our write-ahead log, snapshots and elections, over a bad network: every `Rule` holds, what was
 //! answered stays where it was put, and all serve again in the end. The seed draws the faults; threads and disks are
-//! real, so a run does not repeat itself. `RAFT_SEEDS=n` runs that many.
+//! real, so a run does not repeat itself. `SEEDS=n` runs that many, from `SEED` on.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -198,8 +198,10 @@ impl Run {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn no_fault_of_the_network_and_no_restart_breaks_an_invariant() {
-    let seeds = std::env::var("RAFT_SEEDS").map_or(2, |n| n.parse().expect("a number"));
-    for seed in 1..=seeds {
+    let number =
+        |name, default| std::env::var(name).map_or(default, |n| n.parse().expect("a number"));
+    let first: u64 = number("SEED", 1);
+    for seed in first..first + number("SEEDS", 2) {
         let mut run = Run {
             dice: Dice(seed),
             dir: tempfile::tempdir().expect("directory"),

@@ -1,7 +1,7 @@
 //! Members of a shard that apply the same entries, restart from their snapshots, get those of others and fall
 //! behind: at equal indexes they are equal, byte by byte.
 //!
-//! Each seed is a history of its own. `MILLRACE_SEEDS` says how many there are, `MILLRACE_SEED` names one.
+//! Each seed is a history of its own. `SEEDS` says how many there are, and `SEED` names the first.
 
 use broker_runtime::dice::Dice;
 use machine::queue::{Resolution, Version};
@@ -323,7 +323,7 @@ impl<'a> History<'a> {
             let there = &other.queues[id];
             let same = encoded(hosted) == encoded(there);
             let machines = (&hosted.machine, &there.machine);
-            assert!(same, "MILLRACE_SEED={seed}\n{machines:#?}");
+            assert!(same, "SEED={seed}\n{machines:#?}");
         }
         let beside = |state: &State| {
             let replies = state
@@ -340,10 +340,10 @@ impl<'a> History<'a> {
                 replies,
             )
         };
-        assert_eq!(beside(first), beside(other), "MILLRACE_SEED={seed}");
+        assert_eq!(beside(first), beside(other), "SEED={seed}");
         let [first, other] = [&states[0], &states[differing]].map(|whole| bodies_in(whole));
-        assert_eq!(first, other, "MILLRACE_SEED={seed}");
-        panic!("members differ in what this test does not know; MILLRACE_SEED={seed}");
+        assert_eq!(first, other, "SEED={seed}");
+        panic!("members differ in what this test does not know; SEED={seed}");
     }
 }
 
@@ -363,9 +363,9 @@ fn told(name: &str) -> Option<u64> {
 #[tokio::test]
 async fn members_are_equal_at_equal_indexes() {
     let broker = Broker::new();
-    let seeds = match told("MILLRACE_SEED") {
-        Some(seed) => seed..seed + 1,
-        None => 0..told("MILLRACE_SEEDS").unwrap_or(SEEDS),
+    let seeds = match told("SEED") {
+        Some(seed) => seed..seed + told("SEEDS").unwrap_or(1),
+        None => 0..told("SEEDS").unwrap_or(SEEDS),
     };
     for seed in seeds {
         let mut history = History::new(&broker, seed);
