@@ -26,6 +26,8 @@ jobs:
     container:
       image: rust:1.95-bookworm
       volumes: [/var/tmp]
+      # The simulator turns address randomisation off, and keeps its disks in /dev/shm.
+      options: --security-opt seccomp=unconfined --shm-size 2g
     env:
       TMPDIR: /var/tmp
     steps:

@@ -14,7 +14,7 @@ from pages import ROOT, Page, indented_code, manual, name_of, read
 
 README_BYTES_LIMIT = 8000
 # Pages outside the manual whose links are checked, if they exist.
-OTHER_PAGES = ["ARCHITECTURE.md", ".github/SECURITY.md", "e2e/README.md", "e2e/faults/README.md", "e2e/scenarios/README.md", "e2e/suites/README.md"]
+OTHER_PAGES = ["ARCHITECTURE.md", ".github/SECURITY.md", "e2e/README.md", "e2e/faults/README.md", "e2e/scenarios/README.md", "e2e/simulator/README.md", "e2e/suites/README.md"]
 LINK = re.compile(r"\]\(<?([^)\s>]+)[^)]*\)|^\[[^\]]+\]:\s+(\S+)")
 # Not `other/docs/page.md`, which is a path in another project.
 NAMED_PAGE = r"(?<![\w/.-])docs/[\w/-]+\.md(#[\w-]+)?"

@@ -18,6 +18,8 @@ use crate::client::admin;
 use crate::scenario::Settings;
 
 pub(crate) const KAFKA_PORT: u16 = 9092;
+/// Kafka with a login. A broker listens there if it has SASL mechanisms.
+pub(crate) const SASL_PORT: u16 = 9094;
 pub(crate) const AMQP_PORT: u16 = 5672;
 pub(crate) const MQTT_PORT: u16 = 1883;
 pub(crate) const ADMIN_PORT: u16 = 9644;
@@ -61,9 +63,12 @@ impl Cluster {
         };
         let start = |id| {
             let (at, mut own) = (address(id), Settings::new());
-            let listeners = format!(
+            let mut listeners = format!(
                 "KAFKA://{at}:{KAFKA_PORT},AMQP://{at}:{AMQP_PORT},MQTT://{at}:{MQTT_PORT},ADMIN://{at}:{ADMIN_PORT},PEER://{at}:{PEER_PORT}"
             );
+            if settings.contains_key("sasl.enabled.mechanisms") {
+                listeners += &format!(",SASL_PLAINTEXT://{at}:{SASL_PORT}");
+            }
             own.extend(
                 [
                     ("node.id", id.to_string()),

@@ -1,5 +1,6 @@
 //! The faults of a scenario: their kinds, when they strike, and which broker they hit.
 
+mod flip;
 mod loss;
 mod strike;
 
@@ -30,6 +31,8 @@ pub(crate) enum Kind {
     PowerLossAll,
     LostDisk,
     OldDisk,
+    /// In any file but the log of a classic queue
+    FlippedBit,
     FullDisk,
     FailingSyncs,
     SlowSyncs,

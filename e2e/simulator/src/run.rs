@@ -10,9 +10,11 @@ use std::time::Duration;
 use anyhow::Context as _;
 use futures::future::select;
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 use simulated_os::{task, time, trace};
 
 use crate::check::{self, Counts, Violation};
+use crate::client::admin;
 use crate::cluster::Cluster;
 use crate::scenario::Scenario;
 use crate::world::{Phase, World};
@@ -76,9 +78,13 @@ impl Runner {
             ),
         );
         task::run(seed, async move {
-            let story = task::spawn(async move { play(scenario, &self.binary, &directory).await });
+            let cluster = start_cluster(&scenario, &self.binary, &directory);
+            let story = task::spawn(play(scenario, Rc::clone(&cluster), self.binary, directory));
             let watch = task::spawn(watch_for_panics());
             select(select(story, watch), Box::pin(check::failed())).await;
+            if check::violation().is_some() {
+                describe(&cluster).await;
+            }
             let text = serde_json::to_vec(&report()).expect("a report is JSON");
             let is_written = io::stdout()
                 .write_all(&text)
@@ -90,7 +96,7 @@ impl Runner {
     }
 }
 
-async fn play(scenario: Scenario, binary: &Path, directory: &Path) {
+fn start_cluster(scenario: &Scenario, binary: &Path, directory: &Path) -> Rc<Cluster> {
     let mut settings = scenario.settings.clone();
     if scenario.syncs_each_batch {
         settings.insert("log.flush.interval.messages".into(), "1".into());
@@ -106,12 +112,11 @@ async fn play(scenario: Scenario, binary: &Path, directory: &Path) {
     for broker in &cluster.brokers {
         broker.host.preempts_one_in.set(scenario.preempts_one_in);
     }
-    let world = Rc::new(World::new(
-        scenario,
-        cluster,
-        binary.to_owned(),
-        directory.to_owned(),
-    ));
+    cluster
+}
+
+async fn play(scenario: Scenario, cluster: Rc<Cluster>, binary: PathBuf, directory: PathBuf) {
+    let world = Rc::new(World::new(scenario, cluster, binary, directory));
     await_whole(&world.cluster, "a new cluster forms").await;
     let start = |name: &String| {
         let workload =
@@ -152,6 +157,15 @@ async fn watch_for_panics() {
         "no broker panics",
         format_args!("{}: {}", line.source, line.text),
     );
+}
+
+/// Ends the timeline of a failure with the cluster's own view.
+async fn describe(cluster: &Cluster) {
+    for path in ["/v1/health", "/v1/partitions", "/v1/shards"] {
+        if let Ok(answer) = admin::try_once(cluster, "GET", path, &Value::Null).await {
+            trace::note("run", format_args!("{path} has {answer}"));
+        }
+    }
 }
 
 fn report() -> Report {

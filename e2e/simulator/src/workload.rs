@@ -5,6 +5,7 @@ mod groups;
 mod queues;
 mod records;
 mod register;
+mod rights;
 
 use std::rc::Rc;
 
@@ -19,6 +20,7 @@ use crate::world::World;
 pub(crate) const ALL: &[Workload] = &[
     records::WORKLOAD,
     groups::WORKLOAD,
+    rights::WORKLOAD,
     queues::WORKLOAD,
     administration::WORKLOAD,
 ];

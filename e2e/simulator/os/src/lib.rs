@@ -17,6 +17,8 @@ pub mod net;
 pub mod process;
 pub mod random;
 pub mod task;
+#[cfg(test)]
+mod tests;
 pub mod time;
 pub mod trace;
 

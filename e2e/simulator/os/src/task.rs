@@ -38,6 +38,8 @@ pub fn run<T: 'static>(seed: u64, main: impl Future<Output = T> + 'static) -> T 
         if main.is_finished() {
             let mut context = std::task::Context::from_waker(std::task::Waker::noop());
             if let Poll::Ready(output) = std::pin::Pin::new(&mut main).poll(&mut context) {
+                // The other tasks may use the state of this thread when they are dropped.
+                std::mem::forget((READY.take(), time::take_timers()));
                 return output;
             }
         }

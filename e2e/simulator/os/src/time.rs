@@ -81,6 +81,10 @@ pub(crate) fn wake_due() {
     }
 }
 
+pub(crate) fn take_timers() -> impl Sized {
+    TIMERS.take()
+}
+
 /// False without a timer.
 pub(crate) fn skip_to_next_timer() -> bool {
     let next = TIMERS.with_borrow(|timers| timers.keys().next().copied());

@@ -47,6 +47,7 @@ pub(crate) struct Client {
     pub(crate) cluster: Rc<Cluster>,
     /// A short one makes the client repeat requests that the broker still works on.
     pub(crate) timeout: Duration,
+    pub(crate) port: u16,
     name: Str,
     connections: BTreeMap<i32, Stream>,
     leaders: BTreeMap<Partition, Leader>,
@@ -57,6 +58,7 @@ impl Client {
         Self {
             cluster: Rc::clone(cluster),
             timeout: Duration::from_secs(*random::pick(&[2, 5, 30])),
+            port: KAFKA_PORT,
             name: name.into(),
             connections: BTreeMap::new(),
             leaders: BTreeMap::new(),
@@ -89,7 +91,7 @@ impl Client {
             let address = cluster
                 .brokers
                 .get(usize::try_from(broker).ok()?)?
-                .address(KAFKA_PORT);
+                .address(self.port);
             let stream = match open {
                 Some(stream) => stream,
                 None => net::connect(ADDRESS, address).await.ok()?,

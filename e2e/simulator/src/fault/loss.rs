@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use serde_json::Value;
-use simulated_os::time::{now, sleep, timeout};
+use simulated_os::time::{now, sleep, sleep_until, timeout};
 use simulated_os::trace;
 
 use super::strike::noted;
-use super::{Fault, Kind};
+use super::{Fault, Kind, flip};
 use crate::client::{admin, back_off};
 use crate::cluster::{Broker, Cluster};
 
@@ -38,11 +38,17 @@ pub(super) async fn strike(cluster: &Cluster, fault: &Fault, end: Duration) {
     if timeout(end.saturating_sub(now()), prepare).await.is_none() {
         return;
     }
-    let is_disk = matches!(fault.kind, Kind::LostDisk | Kind::OldDisk);
-    let _permit = is_disk.then(|| drawn.permit_exits());
+    let lasts = Duration::from_millis(fault.lasts_ms);
+    let is_replaced = matches!(fault.kind, Kind::LostDisk | Kind::OldDisk);
+    let _permit = is_replaced.then(|| drawn.permit_exits());
     let effect = async {
         let _down = drawn.keep_down();
-        if is_disk {
+        if fault.kind == Kind::FlippedBit {
+            drawn.kill();
+            flip::flip(&drawn.host).expect("the disk can be written");
+            return sleep(lasts).await;
+        }
+        if is_replaced {
             drawn.kill();
             drawn.disk_losses.set(drawn.disk_losses.get() + 1);
             drawn
@@ -51,10 +57,14 @@ pub(super) async fn strike(cluster: &Cluster, fault: &Fault, end: Duration) {
                 .replace(copy)
                 .expect("the disk can be written");
         }
-        lose_power(drawn, Duration::from_millis(fault.lasts_ms)).await;
+        lose_power(drawn, lasts).await;
     };
     noted(fault, drawn, effect).await;
     timeout(HEALING_WAIT, cluster.await_whole()).await;
+    if fault.kind == Kind::FlippedBit {
+        // The broker may not have found the damage yet, so this is the last loss.
+        sleep_until(end).await;
+    }
 }
 
 pub(super) async fn lose_power(broker: &Broker, lasts: Duration) {

@@ -22,7 +22,7 @@ pub(super) async fn strike(world: &World, fault: &Fault, end: Duration) {
     let cluster = &world.cluster;
     let is_loss = match fault.kind {
         Kind::PowerLoss | Kind::PowerLossAll => !world.scenario.syncs_each_batch,
-        Kind::LostDisk | Kind::OldDisk => true,
+        Kind::LostDisk | Kind::OldDisk | Kind::FlippedBit => true,
         _ => false,
     };
     if is_loss {
@@ -89,6 +89,8 @@ async fn passing(cluster: &Cluster, fault: &Fault, broker: &Broker) {
             sleep(lasts).await;
             disk.is_failing.set(false);
             sleep(ERROR_AGE_MAX).await;
+            // A replica whose sync has failed asks for this in the log.
+            restart(broker, Duration::ZERO).await;
         }
         Kind::SlowSyncs => {
             disk.sync_delay.set(Duration::from_millis(*random::pick(&[
@@ -132,7 +134,7 @@ async fn passing(cluster: &Cluster, fault: &Fault, broker: &Broker) {
             sleep(lasts).await;
             host.clock_error_ms.set(0);
         }
-        Kind::LostDisk | Kind::OldDisk => unreachable!("these are losses"),
+        Kind::LostDisk | Kind::OldDisk | Kind::FlippedBit => unreachable!("these are losses"),
     }
 }
 

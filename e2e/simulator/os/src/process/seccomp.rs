@@ -93,11 +93,10 @@ impl Supervisor {
                 checked(libc::dup2(checked(listener as i32)?, LISTENER_FD)).map(drop)
             })
         };
-        let child = command.spawn().map_err(|error| {
-            io::Error::other(format!("cannot supervise a process: {error}; the simulator needs Linux 5.19, and the right to call seccomp and personality"))
-        })?;
+        let child = command.spawn().map_err(refused)?;
         let process = pidfd_open(Pid::from_child(&child), PidfdFlags::empty())?;
-        let listener = pidfd_getfd(&process, LISTENER_FD, PidfdGetfdFlags::empty())?;
+        let listener = pidfd_getfd(&process, LISTENER_FD, PidfdGetfdFlags::empty())
+            .map_err(|error| refused(error.into()))?;
         // SAFETY: the argument is a number.
         unsafe { libc::ioctl(listener.as_raw_fd(), SET_FLAGS, SYNC_WAKE_UP) };
         Ok((child, Self { listener, process }))
@@ -204,6 +203,12 @@ impl Filter {
         ]);
         program
     }
+}
+
+fn refused(error: io::Error) -> io::Error {
+    io::Error::other(format!(
+        "cannot supervise a process: {error}; use Linux 5.19 or later, and start a container with --security-opt seccomp=unconfined"
+    ))
 }
 
 fn checked(result: i32) -> io::Result<i32> {

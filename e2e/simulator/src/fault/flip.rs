@@ -1,0 +1,56 @@
+//! Flips one bit on the disk of a broker that is down.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+use simulated_os::host::Host;
+use simulated_os::{random, trace};
+
+/// Draws a kind of file first, so that rare kinds get their turn.
+pub(super) fn flip(host: &Host) -> io::Result<()> {
+    let mut kinds = BTreeMap::<String, Vec<PathBuf>>::new();
+    for (path, len) in host.disk.files()? {
+        let inside = path
+            .strip_prefix(host.disk.root())
+            .map_err(io::Error::other)?;
+        // A classic queue has no second copy.
+        if len > 0 && !inside.starts_with("queues") {
+            kinds
+                .entry(kind(inside))
+                .or_default()
+                .push(inside.to_owned());
+        }
+    }
+    let kinds: Vec<_> = kinds.into_values().collect();
+    let inside: &PathBuf = random::pick(random::pick::<Vec<_>>(&kinds));
+    let path = host.disk.root().join(inside);
+    let mut content = fs::read(&path)?;
+    // The zeros at the end of a preallocated file mean nothing.
+    let last = content.iter().rposition(|byte| *byte != 0);
+    let place = random::index(last.map_or(content.len(), |last| last + 1));
+    content[place] ^= 1 << random::below(8);
+    trace::note(
+        "fault",
+        format_args!(
+            "byte {place} of {} on {} has changed",
+            inside.display(),
+            host.name
+        ),
+    );
+    fs::write(path, content)
+}
+
+/// The path without its ids and numbers, such as `partitions/*/*.log`.
+fn kind(path: &Path) -> String {
+    let text = path.to_string_lossy();
+    let parts = text.split(['/', '.']);
+    let parts = parts.map(|part| {
+        if part.contains(|c: char| c.is_ascii_digit()) {
+            "*"
+        } else {
+            part
+        }
+    });
+    parts.collect::<Vec<_>>().join("/")
+}
