@@ -31,11 +31,11 @@ pub(super) const WORKLOAD: Workload = Workload {
     run: |world| Box::pin(run(world)),
 };
 
-const RETENTION_BYTES: usize = 8_000;
+pub(super) const RETENTION_BYTES: usize = 8_000;
 
 /// What the clients know about one partition.
-struct History {
-    partition: Partition,
+pub(super) struct History {
+    pub(super) partition: Partition,
     has_retention: bool,
     /// Each value that was acknowledged or read.
     values: BTreeMap<i64, Bytes>,
@@ -52,13 +52,7 @@ async fn run(world: Rc<World>) {
     let configs = &configs[..if has_retention { 2 } else { 0 }];
     let partitions = topic::create(&world, "records", random::within(1..=3) as i32, configs).await;
     join_all(partitions.into_iter().map(|partition| async {
-        let (values, offsets) = Default::default();
-        let history = RefCell::new(History {
-            partition,
-            has_retention,
-            values,
-            offsets,
-        });
+        let history = RefCell::new(History::new(partition, has_retention));
         let producers = (0..random::within(1..=2)).map(|number| produce(&world, &history, number));
         join(join_all(producers), consume(&world, &history)).await;
         world.await_phase(Phase::Reading).await;
@@ -67,7 +61,7 @@ async fn run(world: Rc<World>) {
     .await;
 }
 
-async fn produce(world: &World, history: &RefCell<History>, number: u64) {
+pub(super) async fn produce(world: &World, history: &RefCell<History>, number: u64) {
     let partition = history.borrow().partition.clone();
     let mut client = Client::new(&world.cluster, "producer");
     let (producer, mut sequence) = (client.new_producer().await, 0);
@@ -125,7 +119,7 @@ async fn produce(world: &World, history: &RefCell<History>, number: u64) {
 }
 
 /// Follows the end, and now and then goes back to the start.
-async fn consume(world: &World, history: &RefCell<History>) {
+pub(super) async fn consume(world: &World, history: &RefCell<History>) {
     let partition = history.borrow().partition.clone();
     let (mut client, mut next) = (Client::new(&world.cluster, "consumer"), 0);
     while world.is_loading() {
@@ -151,7 +145,7 @@ async fn consume(world: &World, history: &RefCell<History>) {
     }
 }
 
-async fn read_each_replica(world: &World, history: &RefCell<History>) {
+pub(super) async fn read_each_replica(world: &World, history: &RefCell<History>) {
     let partition = history.borrow().partition.clone();
     let replicas = topic::replicas(&world.cluster, &partition).await;
     for &broker in &replicas {
@@ -189,6 +183,15 @@ async fn read_each_replica(world: &World, history: &RefCell<History>) {
 }
 
 impl History {
+    pub(super) fn new(partition: Partition, has_retention: bool) -> Self {
+        Self {
+            partition,
+            has_retention,
+            values: BTreeMap::new(),
+            offsets: BTreeMap::new(),
+        }
+    }
+
     fn learn(&mut self, offset: i64, value: Bytes) {
         let partition = &self.partition;
         let known = self.values.entry(offset).or_insert_with(|| value.clone());
@@ -205,7 +208,7 @@ impl History {
         );
     }
 
-    fn learn_read(&mut self, from: i64, records: &[Record], broker: i32) {
+    pub(super) fn learn_read(&mut self, from: i64, records: &[Record], broker: i32) {
         for (offset, record) in (from..).zip(records) {
             ensure!(
                 record.offset.0 == offset,
