@@ -2,6 +2,7 @@
 
 mod flip;
 mod loss;
+mod store;
 mod strike;
 
 use std::time::Duration;
@@ -51,6 +52,21 @@ pub(crate) enum Kind {
     /// Some connections to the broker stall, and new ones overtake them
     LateRequests,
     ClockStep,
+    /// For one broker or for all
+    StoreOutage,
+    /// The store answers with 5xx
+    StoreErrors,
+    LostStoreAnswers,
+    /// An upload takes effect after its broker has given it up
+    LatePuts,
+    /// They are put back afterwards
+    MissingObjects,
+    /// They are put back afterwards
+    DamagedObjects,
+    /// An object that the brokers can write again is removed or damaged for good
+    LostObject,
+    /// While the brokers still have each record. An administrator then begins a new timeline
+    EmptiedStore,
 }
 
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
@@ -77,10 +93,15 @@ pub(crate) enum Event {
 }
 
 /// Each seed has only some kinds, so that those meet each other often.
-pub(crate) fn draw(rng: &mut Rng, load_ms: u64, only: &[Kind]) -> Vec<Fault> {
+pub(crate) fn draw(rng: &mut Rng, load_ms: u64, has_store: bool, only: &[Kind]) -> Vec<Fault> {
     let mut kinds = Kind::value_variants().to_vec();
+    kinds.retain(|kind| !store::KINDS.contains(kind));
     rng.shuffle(&mut kinds);
     kinds.truncate(rng.usize(2..=8));
+    if has_store {
+        let count = rng.usize(1..=4);
+        kinds.extend(rng.choose_multiple(store::KINDS, count));
+    }
     let kinds = if only.is_empty() { &kinds } else { only };
     let mut faults: Vec<_> = (0..load_ms / rng.u64(1_500..=5_000))
         .map(|_| Fault {
@@ -109,7 +130,10 @@ pub(crate) async fn inject_all(world: &World) {
     let end = began + Duration::from_millis(world.scenario.load_ms);
     join_all(world.scenario.faults.iter().map(|fault| async move {
         time::sleep_until(began + Duration::from_millis(fault.at_ms)).await;
-        strike::strike(world, fault, end).await;
+        match store::KINDS.contains(&fault.kind) {
+            true => store::strike(world, fault, end).await,
+            false => strike::strike(world, fault, end).await,
+        }
     }))
     .await;
     time::sleep_until(end).await;

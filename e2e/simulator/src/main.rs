@@ -13,6 +13,7 @@ mod run;
 mod scenario;
 mod search;
 mod shrink;
+mod store;
 mod workload;
 mod world;
 

@@ -110,7 +110,7 @@ impl Scenario {
         let syncs_each_batch = rng.u8(..3) == 0;
         let preempts_one_in = [u64::MAX, 5_000, 500][rng.usize(..3)];
         let load_ms = rng.u64(15_000..=60_000);
-        let faults = fault::draw(&mut rng.fork(), load_ms, &only.faults);
+        let fault_rng = &mut rng.fork();
         let mut settings: Settings = FIXED
             .iter()
             .map(|&(key, value)| (key.into(), value.into()))
@@ -129,6 +129,7 @@ impl Scenario {
             );
             draw_bounds(rng, workload.bounds, &mut settings);
         }
+        let faults = fault::draw(fault_rng, load_ms, has_store(&settings), &only.faults);
         Self {
             seed,
             brokers,
@@ -139,6 +140,10 @@ impl Scenario {
             load_ms,
             faults,
         }
+    }
+
+    pub(crate) fn has_store(&self) -> bool {
+        has_store(&self.settings)
     }
 
     /// The settings that a smaller scenario may leave out.
@@ -154,6 +159,10 @@ impl Scenario {
         let is_optional = |key: &&String| needed.iter().all(|(needed, _)| needed != key);
         self.settings.keys().filter(is_optional).cloned().collect()
     }
+}
+
+fn has_store(settings: &Settings) -> bool {
+    settings.contains_key(crate::store::SETTINGS[0].0)
 }
 
 fn draw_bounds(rng: &mut Rng, bounds: Bounds, settings: &mut Settings) {

@@ -1,11 +1,13 @@
 //! The features that a seed draws from. Each workload loads the cluster, and judges what its own clients saw.
 
 mod administration;
+mod backup;
 mod groups;
 mod queues;
 mod records;
 mod register;
 mod rights;
+mod tiering;
 
 use std::rc::Rc;
 
@@ -22,6 +24,8 @@ pub(crate) const ALL: &[Workload] = &[
     groups::WORKLOAD,
     rights::WORKLOAD,
     queues::WORKLOAD,
+    tiering::WORKLOAD,
+    backup::WORKLOAD,
     administration::WORKLOAD,
 ];
 

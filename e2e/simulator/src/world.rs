@@ -8,10 +8,13 @@ use simulated_os::{Changes, trace};
 
 use crate::cluster::Cluster;
 use crate::scenario::Scenario;
+use crate::store::Store;
 
 pub(crate) struct World {
     pub(crate) scenario: Scenario,
     pub(crate) cluster: Rc<Cluster>,
+    /// Only if a workload needs one.
+    pub(crate) store: Option<Rc<Store>>,
     /// The `millrace` binary.
     pub(crate) binary: PathBuf,
     /// Has a folder for each host.
@@ -38,9 +41,11 @@ impl World {
         directory: PathBuf,
     ) -> Self {
         let (phase, changes) = (Cell::new(Phase::Load), Changes::default());
+        let store = scenario.has_store().then(|| Store::start(&cluster));
         Self {
             scenario,
             cluster,
+            store,
             binary,
             directory,
             phase,

@@ -135,6 +135,14 @@ async fn passing(cluster: &Cluster, fault: &Fault, broker: &Broker) {
             host.clock_error_ms.set(0);
         }
         Kind::LostDisk | Kind::OldDisk | Kind::FlippedBit => unreachable!("these are losses"),
+        Kind::StoreOutage
+        | Kind::StoreErrors
+        | Kind::LostStoreAnswers
+        | Kind::LatePuts
+        | Kind::MissingObjects
+        | Kind::DamagedObjects
+        | Kind::LostObject
+        | Kind::EmptiedStore => unreachable!("these hit the store"),
     }
 }
 
