@@ -2,12 +2,16 @@
 
 mod administration;
 mod backup;
+mod compaction;
+mod delayed;
 mod groups;
+mod journal;
 mod queues;
 mod records;
 mod register;
 mod rights;
 mod tiering;
+mod transactions;
 
 use std::rc::Rc;
 
@@ -21,6 +25,9 @@ use crate::world::World;
 
 pub(crate) const ALL: &[Workload] = &[
     records::WORKLOAD,
+    transactions::WORKLOAD,
+    compaction::WORKLOAD,
+    delayed::WORKLOAD,
     groups::WORKLOAD,
     rights::WORKLOAD,
     queues::WORKLOAD,

@@ -5,6 +5,7 @@ pub(crate) mod group;
 pub(crate) mod produce;
 pub(crate) mod rotation;
 pub(crate) mod topic;
+pub(crate) mod transaction;
 
 use std::collections::BTreeMap;
 use std::fmt;
