@@ -10,6 +10,7 @@ mod queues;
 mod records;
 mod register;
 mod rights;
+mod share_groups;
 mod tiering;
 mod transactions;
 
@@ -33,6 +34,7 @@ pub(crate) const ALL: &[Workload] = &[
     queues::WORKLOAD,
     tiering::WORKLOAD,
     backup::WORKLOAD,
+    share_groups::WORKLOAD,
     administration::WORKLOAD,
 ];
 

@@ -4,6 +4,7 @@ pub(crate) mod fetch;
 pub(crate) mod group;
 pub(crate) mod produce;
 pub(crate) mod rotation;
+pub(crate) mod share;
 pub(crate) mod topic;
 pub(crate) mod transaction;
 

@@ -2,6 +2,7 @@
 
 mod members;
 mod offsets;
+mod owners;
 
 use std::rc::Rc;
 
@@ -47,7 +48,7 @@ pub(super) const WORKLOAD: Workload = Workload {
         "groups: deletion",
         "groups: compacted offsets",
     ],
-    excuses: &[],
+    excuses: &[members::DOWNGRADED, owners::NEW_PROTOCOL],
     run: |world| Box::pin(run(world)),
 };
 

@@ -1,7 +1,7 @@
 //! The members of one group, and the rules about the owners of its partitions.
 
 use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use futures::future::join_all;
 use kafka_wire::{ErrorCode, Str};
@@ -9,20 +9,26 @@ use simulated_os::{random, time, trace};
 
 use super::TOPIC;
 use super::offsets::Offsets;
-use crate::check::{self, ensure};
+use super::owners::Owners;
+use crate::check::{self, Excuse, ensure};
 use crate::client::back_off;
+use crate::client::kafka::Error;
 use crate::client::kafka::group::member::{Member, Protocol, Subscription, is_fenced};
 use crate::client::kafka::group::{Group, Identity};
-use crate::client::kafka::{Client, Error};
 use crate::world::World;
+
+pub(super) const DOWNGRADED: Excuse = Excuse {
+    name: "a removed member of a group with both protocols does not find its group",
+    page: "internals/groups.md",
+    words: "When the last such member leaves, the group is downgraded",
+};
 
 struct Members<'a> {
     world: &'a World,
     offsets: &'a Offsets,
     subscription: Subscription,
     protocols: &'static [Protocol],
-    /// By partition and generation.
-    owners: RefCell<BTreeMap<(i32, i32), Str>>,
+    owners: RefCell<Owners>,
     /// The partitions without a commit since the faults have ended.
     uncommitted: RefCell<BTreeSet<i32>>,
 }
@@ -35,22 +41,18 @@ pub(super) async fn run(world: &World, offsets: &Offsets) {
     while offsets.commit(&mut group, &tool, 0).await.is_err() {
         back_off().await;
     }
-    let described = Client::new(&world.cluster, "reader").describe(TOPIC).await;
     let partitions = offsets.partitions.len() as i32;
+    let protocols = *random::pick::<&[Protocol]>(&[
+        &[Protocol::Classic],
+        &[Protocol::Consumer],
+        &[Protocol::Classic, Protocol::Consumer],
+    ]);
     let members = Members {
         world,
         offsets,
-        subscription: Subscription {
-            topic: TOPIC.into(),
-            topic_id: described.topic_id,
-            partitions,
-        },
-        protocols: random::pick::<&[Protocol]>(&[
-            &[Protocol::Classic],
-            &[Protocol::Consumer],
-            &[Protocol::Classic, Protocol::Consumer],
-        ]),
-        owners: RefCell::default(),
+        subscription: Subscription::to(&world.cluster, TOPIC).await,
+        protocols,
+        owners: RefCell::new(Owners::new(protocols.len() > 1)),
         uncommitted: RefCell::new((0..partitions).collect()),
     };
     join_all((0..random::within(2..=4)).map(|seat| members.fill(seat))).await;
@@ -72,7 +74,7 @@ impl Members<'_> {
                 self.work(&mut member, protocol).await;
                 time::sleep(random::millis(100..=1_000)).await;
             }
-            match random::below(3) {
+            match random::below(4) {
                 _ if self.is_finished() => drop(member.leave().await),
                 0 => drop(member.leave().await),
                 1 => drop(member),
@@ -88,9 +90,16 @@ impl Members<'_> {
 
     async fn work(&self, member: &mut Member, protocol: Protocol) {
         let before = (member.identity.epoch, member.owned.clone());
+        let asked = time::now();
         if let Err(error) = member.beat().await {
             let name = &member.identity.member;
             trace::note("groups", format_args!("{name:?} gets {error:?}"));
+            if error == Error::Code(ErrorCode::GroupIdNotFound)
+                && before.0 > 0
+                && self.protocols.len() > 1
+            {
+                return check::excuse(&DOWNGRADED);
+            }
             return ensure!(
                 is_passing(error),
                 "a member gets no fatal error",
@@ -99,7 +108,9 @@ impl Members<'_> {
         }
         if before != (member.identity.epoch, member.owned.clone()) {
             check::count(format!("groups: assignment of a {protocol:?} member"));
-            self.learn_assignment(member);
+            let (identity, owned) = (&member.identity, &member.owned);
+            trace::note("groups", format_args!("{identity:?} owns {owned:?}"));
+            self.owners.borrow_mut().learn(member, asked);
             let _ = self.offsets.read(&mut member.group).await;
         }
         self.commit(member).await;
@@ -120,7 +131,7 @@ impl Members<'_> {
             return;
         };
         let (identity, is_loading) = (&member.identity, self.world.is_loading());
-        let successor = self.successor(identity, index);
+        let successor = self.owners.borrow().successor(member, index);
         let outcome = self
             .offsets
             .commit(&mut member.group, identity, index)
@@ -136,34 +147,6 @@ impl Members<'_> {
             self.uncommitted.borrow_mut().remove(&index);
         }
     }
-
-    fn learn_assignment(&self, member: &Member) {
-        let (identity, owned) = (&member.identity, &member.owned);
-        let (name, epoch) = (name(identity), identity.epoch);
-        trace::note("groups", format_args!("{identity:?} owns {owned:?}"));
-        let mut owners = self.owners.borrow_mut();
-        for &index in owned {
-            let first = owners.entry((index, epoch)).or_insert_with(|| name.clone());
-            ensure!(
-                first == name,
-                "a partition has one owner in a generation",
-                "{first} and {name} own {index} in {epoch}"
-            );
-        }
-    }
-
-    /// Another member that has owned the partition in a later generation.
-    fn successor(&self, identity: &Identity, index: i32) -> Option<(i32, Str)> {
-        let owners = self.owners.borrow();
-        let mut later = owners.range((index, identity.epoch + 1)..=(index, i32::MAX));
-        let ((_, epoch), successor) = later.find(|(_, owner)| *owner != name(identity))?;
-        Some((*epoch, successor.clone()))
-    }
-}
-
-/// A static member keeps its partitions and its generation under a new member id.
-fn name(identity: &Identity) -> &Str {
-    identity.instance.as_ref().unwrap_or(&identity.member)
 }
 
 fn is_passing(error: Error) -> bool {

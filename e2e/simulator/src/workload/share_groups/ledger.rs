@@ -1,0 +1,194 @@
+//! What the members have seen of each record of one partition, and the rules about deliveries.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use simulated_os::{random, time};
+
+use super::shape::Shape;
+use crate::check::{self, Excuse, ensure};
+use crate::client::kafka::Partition;
+use crate::client::kafka::share::{Delivery, Verdict};
+use crate::fault::Kind;
+use crate::scenario::Scenario;
+
+pub(super) const EARLY_RETRY: Excuse = Excuse {
+    name: "an early retry in a scenario with a step of a clock",
+    page: "durability.md",
+    words: "delays and consumer timeouts end early too",
+};
+
+/// The brokers count in whole milliseconds, and follow a clock with a small lag.
+const CLOCK_TOLERANCE: Duration = Duration::from_millis(50);
+
+pub(super) struct Ledger {
+    pub(super) partition: Partition,
+    /// By offset.
+    pub(super) entries: Vec<Entry>,
+    /// The records below it were stored before the topic had retention.
+    pub(super) end_before_retention: usize,
+    shape: Shape,
+    has_clock_steps: bool,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Entry {
+    pub(super) key: Bytes,
+    pub(super) value: Bytes,
+    pub(super) first_delivered: Option<Duration>,
+    /// A member has sent this verdict, which may have taken effect.
+    pub(super) was_accepted: bool,
+    pub(super) was_rejected: bool,
+    /// The first confirmation of a release or a rejection.
+    pub(super) failed: Option<Duration>,
+    /// A later record of its key was delivered before any member had accepted this one.
+    pub(super) overtaken_by: Option<i64>,
+    /// The first confirmation of a verdict that ends the record.
+    finished: Option<Duration>,
+    release: Option<Release>,
+}
+
+/// The last confirmed release.
+#[derive(Clone, Copy, Debug)]
+struct Release {
+    count: i16,
+    sent: Duration,
+    confirmed: Duration,
+}
+
+impl Ledger {
+    pub(super) fn new(partition: &Partition, shape: Shape, scenario: &Scenario) -> Self {
+        Self {
+            partition: partition.clone(),
+            entries: Vec::new(),
+            end_before_retention: 0,
+            shape,
+            has_clock_steps: scenario.faults.iter().any(|of| of.kind == Kind::ClockStep),
+        }
+    }
+
+    pub(super) fn end(&self) -> i64 {
+        self.entries.len() as i64
+    }
+
+    /// The key and the value of the next record.
+    pub(super) fn add(&mut self) -> (Bytes, Bytes) {
+        let key = Bytes::from(format!("key-{}", random::below(self.shape.keys)));
+        let value = Bytes::from(format!("{}:{}", self.partition, self.end()));
+        self.entries.push(Entry {
+            key: key.clone(),
+            value: value.clone(),
+            ..Entry::default()
+        });
+        (key, value)
+    }
+
+    pub(super) fn note_stored_before_retention(&mut self) {
+        self.end_before_retention = self.entries.len();
+    }
+
+    /// The fetch was sent at `asked`.
+    pub(super) fn deliver(&mut self, delivery: &Delivery, asked: Duration) {
+        let (Some(record), offset) = (&delivery.record, delivery.offset) else {
+            return;
+        };
+        let partition = &self.partition;
+        let entry = self.entries.get_mut(offset as usize);
+        let Some(entry) = entry.filter(|entry| record.value.as_ref() == Some(&entry.value)) else {
+            return check::fail(
+                "an offset keeps its record",
+                format_args!("{partition} delivers {record:?}"),
+            );
+        };
+        entry.first_delivered.get_or_insert_with(time::now);
+        ensure!(
+            entry.finished.is_none_or(|finished| asked < finished),
+            "an acknowledged share record never returns",
+            "{partition} delivers {offset}: {entry:?}"
+        );
+        // With a policy, a record whose lock has run out gets one more delivery, alone.
+        ensure!(
+            self.shape.has_policy || delivery.count <= self.shape.attempts,
+            "a record keeps the delivery limit",
+            "{partition} delivers {offset} with the count {}",
+            delivery.count
+        );
+        // The release of a parked key gives its record all attempts again.
+        if let Some(release) = entry.release.filter(|release| release.confirmed <= asked)
+            && !self.shape.parks
+        {
+            self.check_retry(delivery, release);
+        }
+        if self.shape.is_ordered {
+            self.check_order(offset, asked);
+        }
+    }
+
+    /// Before the request is sent.
+    pub(super) fn decide(&mut self, offset: i64, verdict: Verdict) {
+        let entry = &mut self.entries[offset as usize];
+        entry.was_accepted |= verdict == Verdict::Accept;
+        entry.was_rejected |= verdict == Verdict::Reject;
+    }
+
+    pub(super) fn confirm(&mut self, delivery: &Delivery, verdict: Verdict, sent: Duration) {
+        check::count(format!("share-groups: confirmed {verdict:?}"));
+        let (entry, count) = (&mut self.entries[delivery.offset as usize], delivery.count);
+        let is_last = match verdict {
+            Verdict::Gap => return,
+            Verdict::Accept => true,
+            Verdict::Reject => !self.shape.parks,
+            Verdict::Release => !self.shape.parks && count >= self.shape.attempts,
+        };
+        if verdict != Verdict::Accept {
+            entry.failed.get_or_insert_with(time::now);
+        }
+        if is_last {
+            entry.finished.get_or_insert_with(time::now);
+        } else if verdict == Verdict::Release {
+            entry.release = Some(Release {
+                count,
+                sent,
+                confirmed: time::now(),
+            });
+        }
+    }
+
+    fn check_retry(&self, delivery: &Delivery, release: Release) {
+        let (partition, offset, count) = (&self.partition, delivery.offset, delivery.count);
+        ensure!(
+            count > release.count,
+            "a release counts as an attempt",
+            "{partition} delivers {offset} with the count {count} after {release:?}"
+        );
+        let delay = Duration::from_millis(self.shape.delay_ms(release.count));
+        if time::now() + CLOCK_TOLERANCE >= release.sent + delay {
+            if !delay.is_zero() {
+                check::count("share-groups: retry after a delay");
+            }
+        } else if self.has_clock_steps {
+            check::excuse(&EARLY_RETRY);
+        } else {
+            check::fail(
+                "a retry waits for its tier",
+                format_args!("{partition} delivers {offset} within {delay:?} of {release:?}"),
+            );
+        }
+    }
+
+    fn check_order(&mut self, offset: i64, asked: Duration) {
+        let key = self.entries[offset as usize].key.clone();
+        let of_key = (0..).zip(&mut self.entries).filter(|(_, of)| of.key == key);
+        for (other, entry) in of_key {
+            if other < offset && !entry.was_accepted {
+                entry.overtaken_by.get_or_insert(offset);
+            }
+            ensure!(
+                other <= offset || entry.first_delivered.is_none_or(|first| asked < first),
+                "a key keeps its order",
+                "{} delivers {offset} after {other}",
+                self.partition
+            );
+        }
+    }
+}
