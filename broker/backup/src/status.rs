@@ -153,9 +153,13 @@ pub(crate) fn named(image: &Image, name: &str, backup: &Backup, now_ms: i64) -> 
     let is_kept = image.archive.keeps(name, backup.asked)
         && keep_until_ms.is_none_or(|until| until >= now_ms);
     let is_present = |id| timeline.is_some_and(|timeline| timeline.id == id);
+    // An earlier timeline may have been swept until the present one began.
+    let swept_until_ms = timeline.map_or(now_ms, |timeline| timeline.began_ms);
+    let was_kept = keep_until_ms.is_none_or(|until| until >= swept_until_ms);
     let state = match backup.taken {
         None => NamedBackupState::Pending,
         Some((id, _)) if is_present(id) && !is_kept => NamedBackupState::Expired,
+        Some((id, _)) if !is_present(id) && !was_kept => NamedBackupState::Expired,
         Some(_) if image.archive.damaged.contains_key(name) => NamedBackupState::Damaged,
         Some((id, _)) if is_present(id) => NamedBackupState::Ready,
         Some(_) => NamedBackupState::EarlierTimeline,
@@ -182,6 +186,25 @@ mod tests {
     use std::collections::BTreeMap;
 
     use super::*;
+
+    #[test]
+    fn a_backup_that_expired_before_its_timeline_ended_stays_expired() {
+        let point = PointRef {
+            number: 1,
+            time_ms: 0,
+        };
+        let state = |keep_ms| {
+            let backup = Backup {
+                asked: 1,
+                keep_ms,
+                taken: Some((uuid::Uuid::nil(), point)),
+            };
+            named(&Image::default(), "first", &backup, 100).state
+        };
+        assert_eq!(state(Some(99)), NamedBackupState::Expired);
+        assert_eq!(state(Some(101)), NamedBackupState::EarlierTimeline);
+        assert_eq!(state(None), NamedBackupState::EarlierTimeline);
+    }
 
     #[test]
     fn a_problem_counts_only_when_a_point_is_late() {
