@@ -3,6 +3,7 @@
 pub(crate) mod admin;
 pub(crate) mod amqp;
 pub(crate) mod kafka;
+pub(crate) mod mqtt;
 
 use std::net::Ipv4Addr;
 

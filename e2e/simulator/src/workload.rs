@@ -6,6 +6,7 @@ mod compaction;
 mod delayed;
 mod groups;
 mod journal;
+mod mqtt;
 mod queues;
 mod records;
 mod register;
@@ -35,6 +36,7 @@ pub(crate) const ALL: &[Workload] = &[
     tiering::WORKLOAD,
     backup::WORKLOAD,
     share_groups::WORKLOAD,
+    mqtt::WORKLOAD,
     administration::WORKLOAD,
 ];
 

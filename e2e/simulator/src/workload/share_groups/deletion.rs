@@ -42,7 +42,8 @@ pub(super) async fn run(world: &World) -> Deleted {
         subscription: Subscription::to(&world.cluster, TOPIC).await,
         groups: Vec::new(),
     };
-    for name in (0..).map(|number| format!("brief-{number}")) {
+    let groups_max = *random::pick(&[0, 15]);
+    for name in (0..groups_max).map(|number| format!("brief-{number}")) {
         if !world.is_loading() {
             break;
         }
