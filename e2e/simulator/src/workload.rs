@@ -9,6 +9,7 @@ mod journal;
 mod mqtt;
 mod queues;
 mod records;
+mod recovery;
 mod register;
 mod rights;
 mod share_groups;
@@ -37,6 +38,7 @@ pub(crate) const ALL: &[Workload] = &[
     backup::WORKLOAD,
     share_groups::WORKLOAD,
     mqtt::WORKLOAD,
+    recovery::WORKLOAD,
     administration::WORKLOAD,
 ];
 
@@ -67,7 +69,10 @@ pub(crate) fn named(name: &str) -> Option<&'static Workload> {
 /// A few workloads, and administration beside half of the seeds.
 pub(crate) fn draw(rng: &mut Rng) -> Vec<String> {
     let mut names: Vec<_> = ALL.iter().map(|workload| workload.name).collect();
-    names.retain(|name| *name != administration::WORKLOAD.name);
+    if rng.usize(..names.len()) == 0 {
+        return vec![recovery::WORKLOAD.name.to_owned()];
+    }
+    names.retain(|name| ![administration::WORKLOAD.name, recovery::WORKLOAD.name].contains(name));
     rng.shuffle(&mut names);
     names.truncate(rng.usize(1..=4));
     names.extend(rng.bool().then_some(administration::WORKLOAD.name));
