@@ -6,12 +6,14 @@ mod compaction;
 mod delayed;
 mod groups;
 mod journal;
+mod links;
 mod mqtt;
 mod queues;
 mod records;
 mod recovery;
 mod register;
 mod rights;
+mod second_cluster;
 mod share_groups;
 mod tiering;
 mod transactions;
@@ -39,6 +41,7 @@ pub(crate) const ALL: &[Workload] = &[
     share_groups::WORKLOAD,
     mqtt::WORKLOAD,
     recovery::WORKLOAD,
+    links::WORKLOAD,
     administration::WORKLOAD,
 ];
 

@@ -15,9 +15,10 @@ use simulated_os::{random, time, trace};
 use self::chain::Chain;
 use self::restore::{Choice, Order};
 use self::verify::Report;
-use super::Workload;
+use super::{Workload, second_cluster};
 use crate::check::{self, Excuse, ensure};
 use crate::client::{admin, back_off};
+use crate::fault::Kind;
 use crate::store::{self, Snapshot, Store};
 use crate::world::{Phase, World};
 
@@ -242,7 +243,7 @@ impl Backup<'_> {
     async fn restore(&self, order: &Order<'_>) {
         let restored = restore::start(self.world, self.next_number(), order).await;
         let (point, held) = (&restored.point, self.chain.read(&restored.cluster).await);
-        restored.stop();
+        second_cluster::stop(&restored.cluster);
         let time_ms = point["time_ms"].as_i64().unwrap_or_default();
         if let Choice::Time(asked_ms) = order.choice {
             let rule = "a restore takes a point at or before its time";
@@ -264,7 +265,7 @@ impl Backup<'_> {
     /// The time of a point is that of the controller's clock.
     fn has_clock_steps(&self) -> bool {
         let mut faults = self.world.scenario.faults.iter();
-        faults.any(|fault| fault.kind == crate::fault::Kind::ClockStep)
+        faults.any(|fault| fault.kind == Kind::ClockStep)
     }
 
     fn next_number(&self) -> u8 {

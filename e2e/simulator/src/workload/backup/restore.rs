@@ -13,6 +13,7 @@ use crate::client::{admin, back_off};
 use crate::cluster::Cluster;
 use crate::scenario::Settings;
 use crate::store::{self, Snapshot};
+use crate::workload::second_cluster;
 use crate::world::World;
 
 const FIRST_SUBNET: u8 = 10;
@@ -41,20 +42,13 @@ pub(super) struct Restored {
 
 /// Returns when the cluster serves. One of its brokers may be killed meanwhile.
 pub(super) async fn start(world: &World, number: u8, order: &Order<'_>) -> Restored {
-    let (name, brokers) = (format!("back{number}"), *random::pick(&[1, 1, 3]));
+    let name = format!("back{number}");
     let (choice, url) = (&order.choice, &order.snapshot.url);
     trace::note(
         "backup",
         format_args!("{name} restores {choice:?} of {url}"),
     );
-    let cluster = Cluster::start(
-        (&name, FIRST_SUBNET + number),
-        brokers,
-        &settings(world, brokers, order),
-        &world.binary,
-        &world.directory,
-    )
-    .expect("the folders can be made");
+    let cluster = second_cluster::start(world, (&name, FIRST_SUBNET + number), settings(order));
     for broker in &cluster.brokers {
         store::give_keys(&broker.host);
         let error_ms = world.cluster.brokers[0].host.clock_error_ms.get();
@@ -81,17 +75,11 @@ pub(super) async fn start(world: &World, number: u8, order: &Order<'_>) -> Resto
     Restored { cluster, point }
 }
 
-fn settings(world: &World, brokers: usize, order: &Order<'_>) -> Settings {
-    let mut settings = world.scenario.settings.clone();
-    let is_of_source = |key: &str| {
-        key.starts_with("millrace.object.store.") || key.starts_with("millrace.backup.")
-    };
-    settings.retain(|key, _| !is_of_source(key));
+fn settings(order: &Order<'_>) -> Settings {
+    let mut settings = Settings::new();
     let mut set = |key: &str, value: &dyn fmt::Display| {
         settings.insert(key.to_owned(), value.to_string());
     };
-    set("default.replication.factor", &brokers);
-    set("min.insync.replicas", &brokers.min(2));
     set("millrace.restore.url", &order.snapshot.url);
     set("millrace.restore.endpoint", &store::ENDPOINT);
     set("millrace.restore.credentials.dir", &store::KEYS_FOLDER);
@@ -111,15 +99,6 @@ fn settings(world: &World, brokers: usize, order: &Order<'_>) -> Settings {
         set("millrace.object.store.credentials.dir", &store::KEYS_FOLDER);
     }
     settings
-}
-
-impl Restored {
-    pub(super) fn stop(&self) {
-        for broker in &self.cluster.brokers {
-            std::mem::forget(broker.keep_down());
-            broker.kill();
-        }
-    }
 }
 
 impl fmt::Display for Choice {
