@@ -14,7 +14,7 @@ use simulated_os::host::Host;
 use simulated_os::{random, time};
 
 pub(crate) use self::broker::Broker;
-use crate::client::admin;
+use crate::client::{admin, back_off};
 use crate::scenario::Settings;
 
 pub(crate) const KAFKA_PORT: u16 = 9092;
@@ -101,6 +101,19 @@ impl Cluster {
         while let Err(problem) = self.check_whole().await {
             self.problem.replace(problem);
             time::sleep(random::millis(200..=600)).await;
+        }
+    }
+
+    /// Waits until the cluster is whole, and says that the broker may stop.
+    pub(crate) async fn await_dispensable(&self, broker: &Broker) {
+        let path = format!("/v1/brokers/{}/verdict", broker.id);
+        loop {
+            self.await_whole().await;
+            let verdict = admin::try_once(self, "GET", &path, &Value::Null).await;
+            if verdict.is_ok_and(|verdict| verdict["may_stop"] == true) {
+                return;
+            }
+            back_off().await;
         }
     }
 

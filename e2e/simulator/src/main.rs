@@ -14,6 +14,7 @@ mod scenario;
 mod search;
 mod shrink;
 mod store;
+mod upgrade;
 mod workload;
 mod world;
 
@@ -31,6 +32,9 @@ struct Options {
     /// The `millrace` binary
     #[arg(long, env = "MILLRACE", global = true, default_value = "millrace")]
     binary: PathBuf,
+    /// Start the cluster on this binary of a release, and upgrade it during the faults
+    #[arg(long, global = true, value_name = "BINARY")]
+    upgrade_from: Option<PathBuf>,
     #[command(subcommand)]
     command: Command,
 }
@@ -51,8 +55,15 @@ enum Command {
 }
 
 fn main() -> anyhow::Result<ExitCode> {
-    let Options { binary, command } = Options::parse();
-    let runner = Runner { binary };
+    let Options {
+        binary,
+        upgrade_from,
+        command,
+    } = Options::parse();
+    let runner = Runner {
+        binary,
+        upgrade_from,
+    };
     let has_passed = match command {
         Command::Seeds(options) => search::run(&runner, &options)?,
         Command::Replay(choice) => {

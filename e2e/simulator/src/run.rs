@@ -18,7 +18,7 @@ use crate::client::admin;
 use crate::cluster::Cluster;
 use crate::scenario::Scenario;
 use crate::world::{Phase, World};
-use crate::{coverage, fault, workload};
+use crate::{coverage, fault, upgrade, workload};
 
 /// In simulated time, for each of the start, the healing and the reading.
 const PATIENCE: Duration = Duration::from_secs(400);
@@ -26,6 +26,7 @@ const MEMORY_FOLDER: &str = "/dev/shm";
 
 pub(crate) struct Runner {
     pub(crate) binary: PathBuf,
+    pub(crate) upgrade_from: Option<PathBuf>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -45,14 +46,14 @@ impl Runner {
         let directory = tempfile::Builder::new()
             .prefix("millrace-")
             .tempdir_in(MEMORY_FOLDER)?;
-        let mut child = Command::new("/proc/self/exe")
-            .arg("child")
-            .env(
-                "MILLRACE",
-                self.binary.canonicalize().with_context(|| {
-                    format!("there is no binary {}; set MILLRACE", self.binary.display())
-                })?,
-            )
+        let mut command = Command::new("/proc/self/exe");
+        command
+            .args(["child", "--binary"])
+            .arg(absolute(&self.binary)?);
+        if let Some(released) = &self.upgrade_from {
+            command.arg("--upgrade-from").arg(absolute(released)?);
+        }
+        let mut child = command
             .current_dir(&directory)
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
@@ -78,7 +79,8 @@ impl Runner {
             ),
         );
         task::run(seed, async move {
-            let cluster = start_cluster(&scenario, &self.binary, &directory);
+            let first_binary = self.upgrade_from.as_ref().unwrap_or(&self.binary);
+            let cluster = start_cluster(&scenario, first_binary, &directory);
             let story = task::spawn(play(scenario, Rc::clone(&cluster), self.binary, directory));
             let watch = task::spawn(watch_for_panics());
             select(select(story, watch), Box::pin(check::failed())).await;
@@ -94,6 +96,11 @@ impl Runner {
             std::process::exit(i32::from(!is_written))
         })
     }
+}
+
+fn absolute(binary: &Path) -> anyhow::Result<PathBuf> {
+    let path = binary.canonicalize();
+    path.with_context(|| format!("there is no binary {}", binary.display()))
 }
 
 fn start_cluster(scenario: &Scenario, binary: &Path, directory: &Path) -> Rc<Cluster> {
@@ -127,7 +134,11 @@ async fn play(scenario: Scenario, cluster: Rc<Cluster>, binary: PathBuf, directo
         )
     };
     let workloads: Vec<_> = world.scenario.workloads.iter().map(start).collect();
+    let upgrade = task::spawn(upgrade::roll(Rc::clone(&world)));
     fault::inject_all(&world).await;
+    if time::timeout(PATIENCE, upgrade).await.is_none() {
+        return check::fail("an upgrade ends", world.cluster.problem.take());
+    }
     world.enter(Phase::Healing);
     await_whole(&world.cluster, "the cluster heals after the faults").await;
     world.enter(Phase::Reading);

@@ -6,6 +6,7 @@ use std::net::SocketAddrV4;
 use std::os::unix::process::ExitStatusExt as _;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
+use std::time::Duration;
 
 use simulated_os::host::Host;
 use simulated_os::process::Process;
@@ -15,10 +16,13 @@ use crate::check::ensure;
 use crate::scenario::Settings;
 
 const SIGKILL: i32 = 9;
+const GRACE: Duration = Duration::from_secs(60);
 
 pub(crate) struct Broker {
     pub(crate) id: i32,
     pub(crate) host: Rc<Host>,
+    /// The next start runs it.
+    pub(crate) binary: RefCell<PathBuf>,
     /// The next start reads them.
     pub(crate) settings: RefCell<Settings>,
     /// How often its disk was emptied, replaced by an older copy or damaged.
@@ -38,6 +42,7 @@ impl Broker {
         let broker = Rc::new(Self {
             id,
             host,
+            binary: RefCell::new(binary.to_owned()),
             settings: RefCell::new(settings),
             disk_losses: Cell::default(),
             process: RefCell::default(),
@@ -45,7 +50,7 @@ impl Broker {
             exit_permits: Cell::default(),
             changes: Changes::default(),
         });
-        task::spawn(Rc::clone(&broker).supervise(binary.to_owned())).detach();
+        task::spawn(Rc::clone(&broker).supervise()).detach();
         broker
     }
 
@@ -64,6 +69,15 @@ impl Broker {
         self.process().inspect(|process| process.kill());
     }
 
+    /// Sends SIGTERM, and kills the process after the grace period of a pod.
+    pub(crate) async fn stop(&self) {
+        if let Some(process) = self.process() {
+            process.terminate();
+            time::timeout(GRACE, process.ended()).await;
+            process.kill();
+        }
+    }
+
     /// The broker is not started again.
     pub(crate) fn keep_down(&self) -> Guard<'_> {
         Guard::new(&self.holds, &self.changes)
@@ -74,11 +88,11 @@ impl Broker {
         Guard::new(&self.exit_permits, &self.changes)
     }
 
-    async fn supervise(self: Rc<Self>, binary: PathBuf) {
+    async fn supervise(self: Rc<Self>) {
         let name = &self.host.name;
         loop {
             self.changes.until(|| self.holds.get() == 0).await;
-            let process = self.spawn(&binary);
+            let process = self.spawn(&self.binary.borrow());
             self.process.replace(Some(Rc::clone(&process)));
             let status = process.ended().await;
             trace::note(

@@ -2,13 +2,11 @@
 
 use std::time::Duration;
 
-use serde_json::Value;
 use simulated_os::time::{now, sleep, sleep_until, timeout};
 use simulated_os::trace;
 
 use super::strike::noted;
 use super::{Fault, Kind, flip};
-use crate::client::{admin, back_off};
 use crate::cluster::{Broker, Cluster};
 
 /// The brokers notice a disk that has gone back by more than about a second.
@@ -32,7 +30,7 @@ pub(super) async fn strike(cluster: &Cluster, fault: &Fault, end: Duration) {
             cluster.await_whole().await;
             sleep(COPY_AGE_MIN).await;
         }
-        await_dispensable(cluster, drawn).await;
+        cluster.await_dispensable(drawn).await;
         fault.await_event(cluster).await;
     };
     if timeout(end.saturating_sub(now()), prepare).await.is_none() {
@@ -72,18 +70,4 @@ pub(super) async fn lose_power(broker: &Broker, lasts: Duration) {
     broker.host.lose_power().expect("the disk can be written");
     sleep(lasts).await;
     broker.host.regain_power();
-}
-
-async fn await_dispensable(cluster: &Cluster, broker: &Broker) {
-    let path = format!("/v1/brokers/{}/verdict", broker.id);
-    loop {
-        cluster.await_whole().await;
-        if admin::try_once(cluster, "GET", &path, &Value::Null)
-            .await
-            .is_ok_and(|verdict| verdict["may_stop"] == true)
-        {
-            return;
-        }
-        back_off().await;
-    }
 }

@@ -4,7 +4,7 @@ use std::net::Ipv4Addr;
 use std::time::Duration;
 
 use futures::future::join_all;
-use simulated_os::time::{sleep, timeout};
+use simulated_os::time::sleep;
 use simulated_os::{net, random, trace};
 
 use super::{Fault, Kind, loss};
@@ -12,8 +12,6 @@ use crate::cluster::{Broker, Cluster};
 use crate::world::World;
 use crate::{check, client};
 
-/// Kubernetes kills a pod after its grace period.
-const GRACE: Duration = Duration::from_secs(60);
 /// A broker may still act on a disk's error for this long after the disk has recovered.
 const ERROR_AGE_MAX: Duration = Duration::from_secs(5);
 
@@ -158,12 +156,7 @@ async fn kill(broker: &Broker, lasts: Duration) {
 
 async fn restart(broker: &Broker, lasts: Duration) {
     let down = broker.keep_down();
-    if let Some(process) = broker.process() {
-        process.terminate();
-        if timeout(GRACE, process.ended()).await.is_none() {
-            process.kill();
-        }
-    }
+    broker.stop().await;
     keep(down, lasts).await;
 }
 
