@@ -38,7 +38,8 @@ pub(super) async fn strike(cluster: &Cluster, fault: &Fault, end: Duration) {
     }
     let lasts = Duration::from_millis(fault.lasts_ms);
     let is_replaced = matches!(fault.kind, Kind::LostDisk | Kind::OldDisk);
-    let _permit = is_replaced.then(|| drawn.permit_exits());
+    // A broker exits once when it finds that its disk has gone back, also by a damaged end of its log.
+    let _permit = (is_replaced || fault.kind == Kind::FlippedBit).then(|| drawn.permit_exits());
     let effect = async {
         let _down = drawn.keep_down();
         if fault.kind == Kind::FlippedBit {
