@@ -35,7 +35,7 @@ pub(super) const WORKLOAD: Workload = Workload {
         "compaction: aborted",
         "compaction: value removed",
         "compaction: tombstone removed",
-        "compaction: slow copy",
+        "compaction: election during a copy",
     ],
     excuses: &[MISSED_DELETION, settling::FUTURE_START],
     run: |world| Box::pin(run(world)),
@@ -73,7 +73,7 @@ async fn run(world: Rc<World>) {
         topic::create(world, WORKLOAD.name, random::within(1..=2) as i32, &configs).await;
     let journal = &Journal::new(WORKLOAD.name, partitions, records());
     let application = |number| Application::new(world, journal, number);
-    let applications: Vec<_> = (0..random::within(0..=2)).map(application).collect();
+    let applications: Vec<_> = (0..*random::pick(&[0, 1, 2, 3])).map(application).collect();
     let plain = journal
         .partitions
         .iter()
