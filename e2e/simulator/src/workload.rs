@@ -6,6 +6,7 @@ mod compaction;
 mod delayed;
 mod groups;
 mod journal;
+mod ledgers;
 mod links;
 mod mqtt;
 mod queues;
@@ -15,6 +16,7 @@ mod register;
 mod rights;
 mod second_cluster;
 mod share_groups;
+mod streams;
 mod tiering;
 mod transactions;
 
@@ -42,6 +44,8 @@ pub(crate) const ALL: &[Workload] = &[
     mqtt::WORKLOAD,
     recovery::WORKLOAD,
     links::WORKLOAD,
+    streams::WORKLOAD,
+    ledgers::WORKLOAD,
     administration::WORKLOAD,
 ];
 

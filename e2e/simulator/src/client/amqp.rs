@@ -234,8 +234,9 @@ fn login() -> connection::StartOk {
 }
 
 fn closed(code: u16, text: &str) -> Error {
+    // A stream without a leader refuses a consumer with 406.
     ensure!(
-        !CLIENT_ERRORS.contains(&code),
+        !CLIENT_ERRORS.contains(&code) || text.ends_with("does not have a running leader"),
         "a valid request is accepted",
         "{code} {text}"
     );

@@ -7,6 +7,7 @@ pub(crate) mod rotation;
 pub(crate) mod share;
 pub(crate) mod topic;
 pub(crate) mod transaction;
+pub(crate) mod writer;
 
 use std::collections::BTreeMap;
 use std::fmt;

@@ -1,10 +1,10 @@
 //! Publishers with confirms, and consumers that fail, on classic and quorum queues.
 
-pub(super) mod consumer;
+mod consumer;
 pub(super) mod ending;
 pub(super) mod history;
-pub(super) mod letters;
-mod members;
+mod letters;
+pub(super) mod members;
 mod parking;
 pub(super) mod publisher;
 pub(super) mod rules;
@@ -19,7 +19,7 @@ use serde_json::Value;
 use simulated_os::{random, time};
 
 use self::history::History;
-use self::shape::{Kind, Shape};
+use self::shape::{KEYS, Kind, Shape};
 use super::Workload;
 use crate::check;
 use crate::client::{admin, amqp, back_off};
@@ -57,7 +57,7 @@ pub(super) const WORKLOAD: Workload = Workload {
         rules::CLOCK_STEP,
         rules::OLD_DISK,
         ending::LOST_DISK,
-        ending::RESTARTED_COUNTER,
+        ending::NEW_COUNTER,
     ],
     run: |world| Box::pin(run(world)),
 };
@@ -134,7 +134,7 @@ impl Queue {
         let mut history = self.history.borrow_mut();
         let padding = "x".repeat(*random::pick(&[0, 0, 10, 100, 100, 300, 5_000]));
         let body = format!("{} {padding}", history.messages.len());
-        history.add(body.into(), random::below(4))
+        history.add(body.into(), random::below(KEYS))
     }
 
     pub(super) fn note(&self, text: impl std::fmt::Display) {

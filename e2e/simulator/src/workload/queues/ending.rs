@@ -18,8 +18,8 @@ pub(super) const LOST_DISK: Excuse = Excuse {
     words: "Its classic queues lose their messages.",
 };
 
-pub(super) const RESTARTED_COUNTER: Excuse = Excuse {
-    name: "a broker that counted drops has restarted",
+pub(super) const NEW_COUNTER: Excuse = Excuse {
+    name: "a restart or a conversion began the count of drops again",
     page: "reference/metrics.md",
     words: "The broker that hosts or leads a queue reports it.",
 };
@@ -75,10 +75,11 @@ pub(crate) async fn account(queue: &Queue) {
     let counted = counted_drops(queue).await;
     let history = queue.history.borrow();
     let mut processes = history.first_processes.iter();
+    let has_restart = processes.any(|first| first.as_ref().is_none_or(|of| of.status().is_some()));
     if missing.len() as u64 <= counted {
         check::count("queues: counted drop");
-    } else if processes.any(|first| first.as_ref().is_none_or(|of| of.status().is_some())) {
-        check::excuse(&RESTARTED_COUNTER);
+    } else if has_restart || queue.shape.is_converted {
+        check::excuse(&NEW_COUNTER);
     } else {
         check::fail(
             rule,

@@ -24,18 +24,13 @@ pub(super) async fn follow(queue: &Queue) {
 pub(super) async fn read(queue: &Queue) {
     let shape = &queue.shape;
     let name = (shape.letter_queue()).unwrap_or_else(|| format!("{}.parked", shape.name));
-    read_from(queue, &name, "x-first-death-reason").await;
-}
-
-/// Takes the messages of the queue `name` as letters, with the reason that `header` gives.
-pub(crate) async fn read_from(queue: &Queue, name: &str, header: &str) {
     let read = async {
         let mut connection = Connection::open(&queue.world.cluster).await;
-        connection.consume(name, 50, Table::default()).await?;
+        connection.consume(&name, 50, Table::default()).await?;
         while let Some(Event::Delivered(letter)) =
             connection.next_event(time::now() + SILENCE).await?
         {
-            record(queue, &letter, header);
+            record(queue, &letter);
             connection.ack(letter.tag);
         }
         connection.close().await
@@ -46,10 +41,17 @@ pub(crate) async fn read_from(queue: &Queue, name: &str, header: &str) {
     }
 }
 
-fn record(queue: &Queue, letter: &Delivery, header: &str) {
+fn record(queue: &Queue, letter: &Delivery) {
+    // A fed queue counts an oversized record as skipped.
+    if letter.number("x-omitted-bytes").is_some() {
+        return;
+    }
     let mut history = queue.history.borrow_mut();
     if let Some(number) = history.number_of(&letter.body) {
-        let reason = letter.text(header).unwrap_or_default().to_owned();
+        let reason = letter
+            .text("x-first-death-reason")
+            .unwrap_or_default()
+            .to_owned();
         queue.note(format_args!("{number} is a dead letter, {reason}"));
         check::count(format!("queues: dead letter, {reason}"));
         let seen_at = time::now();

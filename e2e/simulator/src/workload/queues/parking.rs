@@ -4,13 +4,14 @@ use serde_json::{Value, json};
 use simulated_os::{random, time};
 
 use super::Queue;
+use super::shape::KEYS;
 use crate::check;
 use crate::client::{admin, amqp};
 
 pub(super) async fn run(queue: &Queue) {
     while queue.shape.parked_max.is_some() && queue.world.is_loading() {
         time::sleep(random::millis(0..=3_000)).await;
-        let key = random::below(4);
+        let key = random::below(KEYS);
         let resolution = *random::pick(&["release", "release", "skip", "discard"]);
         if resolution == "discard" {
             queue.history.borrow_mut().discarded_keys.insert(key);

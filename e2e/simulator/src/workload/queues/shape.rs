@@ -7,6 +7,8 @@ use simulated_os::random;
 
 /// The header with the key of a message.
 pub(crate) const KEY_HEADER: &str = "key";
+/// The keys are the numbers below this.
+pub(crate) const KEYS: u64 = 4;
 const DEFAULT_DELIVERY_LIMIT: i64 = 20;
 
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
