@@ -7,7 +7,29 @@ use crate::check::{self, Counts};
 use crate::{fault, workload};
 
 /// Rare branches of the broker, by a part of their log lines.
-const RARE_BRANCHES: &[&str] = &[];
+const RARE_BRANCHES: &[&str] = &[
+    "a coordinator is loaded again",
+    "a forced recovery starts",
+    "a manifest is missing or damaged",
+    "log parted from the leader's",
+    "members of a shard change",
+    "no room for a snapshot",
+    "offline partitions get the replica with the longest log",
+    "producers are refused until there is room",
+    "queue has moved away",
+    "replica is offline until its disk answers",
+    "retention or compaction waits",
+    "the data directory went back in time",
+    "the file is damaged, and is written again",
+    "the follower copies the whole log again",
+    "the leader's log begins later",
+    "the system clock has stepped",
+    "the write-ahead log failed",
+    "this broker cannot catch up with the metadata quorum",
+    "this broker has lost its log of the group",
+    "torn end of the log was cut",
+    "transaction markers are not written yet",
+];
 
 pub(crate) fn count_rare_branches(lines: &[Line]) {
     for words in RARE_BRANCHES {
