@@ -4,6 +4,7 @@ mod administration;
 mod backup;
 mod compaction;
 mod delayed;
+mod fed_queues;
 mod groups;
 mod journal;
 mod ledgers;
@@ -46,6 +47,7 @@ pub(crate) const ALL: &[Workload] = &[
     links::WORKLOAD,
     streams::WORKLOAD,
     ledgers::WORKLOAD,
+    fed_queues::WORKLOAD,
     administration::WORKLOAD,
 ];
 
