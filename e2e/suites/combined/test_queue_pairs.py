@@ -108,7 +108,7 @@ def rejects_publish(queue):
 
 
 def limit(queue):
-    is_rejecting = queue.settings.get("x-overflow") == "reject-publish"
+    is_rejecting = queue.settings.get("x-overflow") == "reject-publish" or "x-source-topic" in queue.settings
     if is_rejecting:
         with unittest.TestCase().assertRaises(pika.exceptions.NackError):
             queue.publish("a", "b", "c", "d")

@@ -90,6 +90,9 @@ pub struct Config {
     /// The cluster is restored and held: neither messages nor the queue expire.
     #[serde(default)]
     pub is_held: bool,
+    /// Quorum only: an empty queue refuses no message for its size, because that would stop its feed for ever.
+    #[serde(skip)]
+    pub is_fed: bool,
 }
 
 /// RabbitMQ's 406 `invalid arg 'x-…' for queue …`.
@@ -134,6 +137,23 @@ impl Config {
             delivers_once: false,
             was_classic: false,
             is_held: false,
+            is_fed: false,
+        }
+    }
+
+    /// With the rules of a topic-fed queue from level 11 on. Its limits bound a window of the topic, so a delivery
+    /// that comes back must push no record out, unless `x-overflow` asks for that.
+    #[must_use]
+    pub fn fed(self, arguments: &Table) -> Self {
+        let overflow = if arguments.contains_key("x-overflow") {
+            self.overflow
+        } else {
+            Overflow::RejectPublish
+        };
+        Self {
+            overflow,
+            is_fed: true,
+            ..self
         }
     }
 

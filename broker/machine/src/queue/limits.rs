@@ -7,8 +7,9 @@ impl Machine {
     pub(super) fn would_overflow(&self, size: u32) -> bool {
         let over = |max: Option<u64>, expected: u64| max.is_some_and(|max| expected > max);
         let (len, bytes) = self.counted();
+        let takes_any_size = self.config.is_fed && len == 0;
         over(self.config.length_max, len + 1)
-            || over(self.config.length_bytes_max, bytes + u64::from(size))
+            || (!takes_any_size && over(self.config.length_bytes_max, bytes + u64::from(size)))
     }
 
     #[inline]

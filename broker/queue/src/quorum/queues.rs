@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use machine::metadata::image::{Queue, QueueKind};
+use machine::metadata::topology::SOURCE_TOPIC;
 use machine::queue::{Config, InvalidArgument, Kind, Machine};
 use machine::value::Table;
 
@@ -17,6 +18,8 @@ use crate::traffic::Counts;
 /// Deleted queues that a shard remembers: a publish that comes late to one of them is confirmed, to an
 /// older one refused.
 const REMOVED_MAX: usize = 4_096;
+/// From this level on, the length limits of a topic-fed queue drop nothing by default.
+const FED_LIMITS_LEVEL: i16 = 11;
 
 impl Shard {
     pub(super) fn declare(
@@ -175,6 +178,8 @@ pub(super) fn config(level: i16, arguments: &Table) -> (Config, Vec<InvalidArgum
         (config.before_level_4(), unfit)
     } else if level < 9 {
         (config.before_level_9(), unfit)
+    } else if level >= FED_LIMITS_LEVEL && arguments.contains_key(SOURCE_TOPIC) {
+        (config.fed(arguments), unfit)
     } else {
         (config, unfit)
     }
