@@ -10,9 +10,9 @@ use super::number;
 use crate::check::{self, Excuse, ensure};
 
 pub(super) const REPEATED_PUBLISH: Excuse = Excuse {
-    name: "a duplicate of a publish that was repeated after a broker's end or a long wait",
+    name: "a duplicate of a publish that was repeated after a broker's failure or a long wait",
     page: "mqtt.md",
-    words: "A duplicate is possible, and never a loss, if the broker dies before the PUBREC, or if the confirm comes more than 2 seconds after the connection's end.",
+    words: "A duplicate is possible, and never a loss, if the broker dies or is cut off before the PUBREC, or if the confirm comes more than 2 seconds after the connection's end.",
 };
 
 pub(super) struct Flow {

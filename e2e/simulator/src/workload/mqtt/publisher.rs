@@ -24,8 +24,16 @@ struct Publisher<'a> {
     flow: &'a Flow,
     device: Device,
     window: usize,
-    /// By number. The processes to which each unanswered message was sent.
-    unanswered: BTreeMap<i64, Vec<Weak<Process>>>,
+    /// By number. Where each unanswered message was sent.
+    unanswered: BTreeMap<i64, Vec<Server>>,
+}
+
+/// The other end of one connection.
+#[derive(Clone)]
+struct Server {
+    id: i32,
+    process: Weak<Process>,
+    since: Duration,
 }
 
 pub(super) async fn run(world: &World, flow: &Flow) {
@@ -38,6 +46,7 @@ pub(super) async fn run(world: &World, flow: &Flow) {
     };
     let mut had_session = false;
     while !publisher.is_finished() {
+        let since = time::now();
         let (broker, is_present) = connect(world, &mut publisher.device).await;
         ensure!(
             is_present || !had_session,
@@ -47,11 +56,12 @@ pub(super) async fn run(world: &World, flow: &Flow) {
             flow.topic
         );
         had_session = true;
-        for processes in publisher.unanswered.values_mut() {
+        let server = Server::of(broker, since);
+        for servers in publisher.unanswered.values_mut() {
             check::count("mqtt: repeated publish");
-            processes.push(process(broker));
+            servers.push(server.clone());
         }
-        if publisher.publish(broker).await.is_err() {
+        if publisher.publish(&server).await.is_err() {
             back_off().await;
         }
     }
@@ -64,11 +74,11 @@ impl Publisher<'_> {
     }
 
     /// Returns `Ok` to change the broker.
-    async fn publish(&mut self, broker: &Broker) -> Result<(), Closed> {
+    async fn publish(&mut self, server: &Server) -> Result<(), Closed> {
         while !self.is_finished() {
             if self.world.is_loading() && self.device.unfinished() < self.window {
                 let number = self.flow.add();
-                self.unanswered.insert(number, vec![process(broker)]);
+                self.unanswered.insert(number, vec![server.clone()]);
                 let message = message(&self.flow.topic, self.flow.qos, Some(number));
                 self.device.publish(message).await;
             }
@@ -101,18 +111,36 @@ impl Publisher<'_> {
             "mqtt",
             format_args!("{topic} {verb} {number} with the id {id}"),
         );
-        let processes = self.unanswered.remove(&number).unwrap_or_default();
-        let has_ended = |of: &Weak<Process>| of.upgrade().is_none_or(|of| of.status().is_some());
+        let servers = self.unanswered.remove(&number).unwrap_or_default();
         let mut message = self.flow.message(number);
         let is_late = time::now() > message.sent + CONFIRM_WAIT;
-        message.may_be_stored_twice = publish.dup && (is_late || processes.iter().any(has_ended));
+        message.may_be_stored_twice =
+            publish.dup && (is_late || servers.iter().any(Server::has_failed));
         (message.promised, message.is_ordered) = (is_stored.then(time::now), true);
     }
 }
 
-fn process(broker: &Broker) -> Weak<Process> {
-    broker
-        .process()
-        .as_ref()
-        .map_or_else(Weak::new, Rc::downgrade)
+impl Server {
+    fn of(broker: &Broker, since: Duration) -> Self {
+        let process = broker.process();
+        Self {
+            id: broker.id,
+            process: process.as_ref().map_or_else(Weak::new, Rc::downgrade),
+            since,
+        }
+    }
+
+    /// It has ended, or the controller has given it up.
+    fn has_failed(&self) -> bool {
+        let words = format!("fenced broker={} ", self.id);
+        let is_fenced = trace::with_lines(|lines| {
+            let mut recent = lines.iter().rev().take_while(|line| line.at >= self.since);
+            recent.any(|line| line.text.contains(&words))
+        });
+        is_fenced
+            || self
+                .process
+                .upgrade()
+                .is_none_or(|of| of.status().is_some())
+    }
 }
