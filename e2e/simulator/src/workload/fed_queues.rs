@@ -11,7 +11,7 @@ use simulated_os::{random, time, trace};
 use super::Workload;
 use super::queues::shape::{KEY_HEADER, KEYS, Shape};
 use super::queues::{self, Queue, ending, members, rules};
-use crate::check::{self, ensure};
+use crate::check::{self, Excuse, ensure};
 use crate::client::kafka::writer::Writer;
 use crate::client::kafka::{Partition, topic};
 use crate::client::{admin, amqp};
@@ -27,8 +27,19 @@ pub(super) const WORKLOAD: Workload = Workload {
         "fed-queues: oversized",
         "fed-queues: counted skips",
     ],
-    excuses: &[rules::LATE_COPY, rules::CLOCK_STEP],
+    excuses: &[
+        rules::LATE_COPY,
+        rules::CLOCK_STEP,
+        rules::OLD_OVERFLOW,
+        OLD_SKIPS,
+    ],
     run: |world| Box::pin(run(world)),
+};
+
+const OLD_SKIPS: Excuse = Excuse {
+    name: "a fed queue skipped records without a count before an upgrade",
+    page: "internals/queues.md",
+    words: "Below that level only the leader's log and metric have it.",
 };
 
 const NAME: &str = "fed";
@@ -41,14 +52,16 @@ struct Source {
     partitions: Vec<Partition>,
     has_retention: bool,
     has_filter: bool,
+    began_on_release: bool,
     /// The records of the topic that the queue must not get.
     unwanted: Cell<u64>,
     oversized: Cell<u64>,
 }
 
 async fn run(world: Rc<World>) {
+    let began_on_release = *world.cluster.brokers[0].binary.borrow() != world.binary;
     amqp::create_user(&world.cluster).await;
-    let source = Source::create(&world).await;
+    let source = Source::create(&world, began_on_release).await;
     let mut first = Writer::new(&world.cluster, &source.partitions[0]).await;
     first.write(b"eu.0", b"early", &[]).await;
     let begins_first = random::one_in(2);
@@ -71,7 +84,7 @@ async fn run(world: Rc<World>) {
 }
 
 impl Source {
-    async fn create(world: &World) -> Self {
+    async fn create(world: &World, began_on_release: bool) -> Self {
         let has_retention = random::one_in(2);
         let configs = [("retention.bytes", "1000"), ("segment.ms", "1000")];
         let configs = &configs[..if has_retention { 2 } else { 0 }];
@@ -79,17 +92,23 @@ impl Source {
             partitions: topic::create(world, NAME, random::within(1..=3) as i32, configs).await,
             has_retention,
             has_filter: random::one_in(3),
+            began_on_release,
             unwanted: Cell::new(0),
             oversized: Cell::new(0),
         }
     }
 
     fn shape(&self, begins_first: bool) -> Shape {
+        let length_max = *random::pick(&[Some(1), Some(3), None]);
+        let overflow = random::one_in(3).then_some("reject-publish");
+        let bytes_max = random::one_in(4).then_some(250);
+        let has_limit = length_max.or(bytes_max).is_some();
         Shape {
-            length_max: *random::pick(&[Some(1), Some(3), None]),
-            overflow: random::one_in(3).then_some("reject-publish"),
+            length_max,
+            overflow,
+            had_old_overflow: self.began_on_release && has_limit && overflow.is_none(),
             others: json!({
-                "x-max-length-bytes": random::one_in(4).then_some(250),
+                "x-max-length-bytes": bytes_max,
                 "x-source-topic": NAME,
                 "x-source-offset": if begins_first { "first" } else { "next" },
                 "x-source-key": self.has_filter.then_some("eu.#"),
@@ -136,13 +155,26 @@ impl Source {
         queue.history.borrow_mut().messages[number].confirmed_at = Some(time::now());
     }
 
+    fn lacks(&self, shape: &Shape, missing: &[usize], skipped: u64) {
+        let may_skip = self.has_retention || missing.len() as u64 <= self.oversized.get();
+        if shape.had_old_overflow && !shape.has_letter_queue {
+            check::excuse(&rules::OLD_OVERFLOW);
+        } else if self.began_on_release && may_skip {
+            check::excuse(&OLD_SKIPS);
+        } else {
+            let rule = "a fed queue gets each record, or counts it as skipped";
+            check::fail(
+                rule,
+                format_args!("it counts {skipped}, and lacks {missing:?}"),
+            );
+        }
+    }
+
     fn account(&self, queue: &Queue, skipped: u64) {
         let missing = ending::missing(queue);
-        ensure!(
-            missing.len() as u64 <= skipped,
-            "a fed queue gets each record, or counts it as skipped",
-            "it counts {skipped}, and lacks {missing:?}"
-        );
+        if missing.len() as u64 > skipped {
+            self.lacks(&queue.shape, &missing, skipped);
+        }
         let history = queue.history.borrow();
         let unseen = (history.messages.iter())
             .filter(|message| message.deliveries.is_empty() && message.letters.is_empty());

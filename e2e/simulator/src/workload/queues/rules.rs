@@ -27,6 +27,12 @@ pub(super) const OLD_DISK: Excuse = Excuse {
     words: "Its classic queues have the messages of the copy, so acknowledged messages come again.",
 };
 
+pub(crate) const OLD_OVERFLOW: Excuse = Excuse {
+    name: "a fed queue pushed records out before an upgrade",
+    page: "streams.md",
+    words: "That is the default below feature level 11.",
+};
+
 /// Brokers count in milliseconds.
 const ROUNDING: Duration = Duration::from_millis(2);
 
@@ -151,6 +157,7 @@ impl Judge<'_> {
                     || self.history.discarded_keys.contains(&message.key)
             }
             "delivery_limit" => shape.failures_max().is_some(),
+            "maxlen" if shape.had_old_overflow => return check::excuse(&OLD_OVERFLOW),
             "maxlen" => shape
                 .overflow
                 .is_some_and(|overflow| overflow != "reject-publish"),

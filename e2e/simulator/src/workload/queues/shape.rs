@@ -31,6 +31,8 @@ pub(crate) struct Shape {
     pub(crate) parked_max: Option<u64>,
     pub(crate) length_max: Option<u64>,
     pub(crate) overflow: Option<&'static str>,
+    /// A fed queue with a length limit had the default overflow below feature level 11.
+    pub(crate) had_old_overflow: bool,
     pub(crate) ttl_ms: Option<u64>,
     pub(crate) delivery_limit: Option<i64>,
     pub(crate) retry: Option<Retry>,
