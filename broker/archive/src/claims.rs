@@ -13,6 +13,8 @@ use crate::{Error, Timeline};
 const DISPUTE: u64 = u64::MAX;
 /// Older claims beyond this number are deleted with a later claim.
 const DELETIONS_MAX: usize = 1_000;
+/// Two random tokens differ in so few of their 122 bits with a chance below 1e-16.
+const FLIPPED_BITS_MAX: u32 = 16;
 
 impl Timeline {
     /// Writes the claim if the store lacks it. False if another cluster has continued the chain.
@@ -33,7 +35,7 @@ impl Timeline {
         let path = self.claim_path(claim.number);
         let token = Bytes::copy_from_slice(claim.token.as_bytes());
         let is_own = bucket.create(&path, token.clone()).await?
-            || bucket.get(&path, 0..token.len() as u64).await? == token;
+            || is_same_token(&bucket.get(&path, 0..token.len() as u64).await?, &token);
         if is_own && !old.is_empty() {
             bucket.delete(old).await?;
         }
@@ -49,6 +51,12 @@ impl Timeline {
     fn claim_path(&self, number: u64) -> Path {
         Path::from(format!("{}/claims/{number:020}", self.id))
     }
+}
+
+/// A claim has no checksum, so only the distance tells a damaged token from that of another cluster.
+fn is_same_token(stored: &[u8], own: &[u8]) -> bool {
+    let flipped = stored.iter().zip(own).map(|(a, b)| (a ^ b).count_ones());
+    stored.len() == own.len() && flipped.sum::<u32>() <= FLIPPED_BITS_MAX
 }
 
 #[cfg(test)]
@@ -73,7 +81,7 @@ mod tests {
             assert_eq!(timeline.claim(claim(number, 7)).await, Ok(true));
         }
         // The first is deleted by now, so only the listing can tell.
-        for stale in [claim(1, 7), claim(3, 7), claim(4, 8)] {
+        for stale in [claim(1, 7), claim(3, 7), claim(4, !7)] {
             assert_eq!(timeline.claim(stale).await, Ok(false), "{stale:?}");
         }
         let first = timeline.claim_path(1);
