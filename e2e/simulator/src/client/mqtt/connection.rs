@@ -47,7 +47,8 @@ impl Connection {
                 _ => None,
             }
         };
-        let limit = Duration::from_secs(*random::pick(&[2, 8, 30]));
+        // A short one leaves a CONNECT behind, which races with the next.
+        let limit = Duration::from_millis(*random::pick(&[3, 50, 2_000, 8_000, 30_000]));
         time::timeout(limit, opening).await.flatten().ok_or(Closed)
     }
 
