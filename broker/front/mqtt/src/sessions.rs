@@ -88,24 +88,29 @@ impl Sessions {
         Some((local_owner, owner))
     }
 
-    /// Takes the session over. The former owner first gets time to leave.
-    pub(crate) async fn connect(&self, key: &Arc<str>, connect: impl Fn(bool) -> Command) -> Reply {
-        match self.ask(key, connect(false)).await {
-            Reply::InUse(owner) => {
-                let evict = Question::Evict {
-                    connections: vec![owner.connection],
-                };
-                let evicted = self.mesh.ask_within::<_, bool>(
-                    owner.registration.broker,
-                    &evict,
-                    TAKEOVER_TIMEOUT,
-                );
-                if let Err(error) = evicted.await {
-                    tracing::debug!(%error, "an MQTT session is taken from a broker that does not answer");
-                }
-                self.ask(key, connect(true)).await
+    /// Takes the session over. Each former owner first gets time to leave, and `connect` is then given its connection.
+    pub(crate) async fn connect(
+        &self,
+        key: &Arc<str>,
+        connect: impl Fn(Option<u64>) -> Command,
+    ) -> Reply {
+        let mut evicted = None;
+        loop {
+            let owner = match self.ask(key, connect(evicted)).await {
+                Reply::InUse(owner) => owner,
+                reply => return reply,
+            };
+            let evict = Question::Evict {
+                connections: vec![owner.connection],
+            };
+            let broker = owner.registration.broker;
+            let evicting = self
+                .mesh
+                .ask_within::<_, bool>(broker, &evict, TAKEOVER_TIMEOUT);
+            if let Err(error) = evicting.await {
+                tracing::debug!(%error, "an MQTT session is taken from a broker that does not answer");
             }
-            reply => reply,
+            evicted = Some(owner.connection);
         }
     }
 

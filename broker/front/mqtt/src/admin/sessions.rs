@@ -94,12 +94,13 @@ async fn start_clean(
     owner: Owner,
     (vhost, queue): (&str, &str),
 ) -> Result<(), ErrorBody> {
-    let connect = |is_forced| Command::Connect {
+    let connect = |evicted: Option<u64>| Command::Connect {
         owner,
         clean_start: true,
         expiry_s: 0,
         will: None,
-        is_forced,
+        is_forced: evicted.is_some(),
+        evicted,
         claim: None,
     };
     if mqtt.sessions.connect(key, connect).await == Reply::Full {

@@ -138,12 +138,13 @@ impl Connection {
         };
         let mut is_checked = false;
         loop {
-            let command = |is_forced| Command::Connect {
+            let command = |evicted: Option<u64>| Command::Connect {
                 owner,
                 clean_start,
                 expiry_s,
                 will: will.clone(),
-                is_forced,
+                is_forced: evicted.is_some(),
+                evicted,
                 claim: Some(Claim {
                     user: user.clone(),
                     is_checked,

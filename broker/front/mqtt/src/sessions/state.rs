@@ -90,6 +90,9 @@ pub(crate) enum Command {
         will: Option<Will>,
         /// Without this flag, a session that has an owner is answered with [`Reply::InUse`].
         is_forced: bool,
+        /// The only connection that the flag applies to. A broker of an older release neither sends nor reads it.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        evicted: Option<u64>,
         claim: Option<Claim>,
     },
     /// Replaces the parts that are given.

@@ -193,6 +193,7 @@ impl Table {
                 expiry_s,
                 will,
                 is_forced,
+                evicted,
                 claim,
             } => {
                 if let Some(claim) = &claim
@@ -201,8 +202,10 @@ impl Table {
                     return reply;
                 }
                 let will = will.as_ref().map(encode).unwrap_or_default();
+                let displaces =
+                    |present: Owner| is_forced && evicted.is_none_or(|of| of == present.connection);
                 if let Some(reply) =
-                    self.answer_early(key, (owner, expiry_s), is_forced, will.len())
+                    self.answer_early(key, (owner, expiry_s), displaces, will.len())
                 {
                     return reply;
                 }

@@ -43,7 +43,7 @@ impl Table {
         &self,
         key: &str,
         (owner, expiry_s): (Owner, u32),
-        is_forced: bool,
+        displaces: impl Fn(Owner) -> bool,
         will_bytes: usize,
     ) -> Option<Reply> {
         let known = self.sessions.get(key);
@@ -57,7 +57,7 @@ impl Table {
         };
         match session.head.owner {
             Some(present) if present == owner => Some(Reply::Connected(session.previous())),
-            Some(present) if !is_forced => Some(Reply::InUse(present)),
+            Some(present) if !displaces(present) => Some(Reply::InUse(present)),
             // A late repeat, after the connection has ended.
             None if session.head.connection == owner.connection => Some(Reply::Fenced),
             // Known sessions have room beyond the limit, so that new ones do not lock them out.

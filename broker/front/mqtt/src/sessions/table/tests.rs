@@ -48,6 +48,7 @@ fn connect(connection: u64, expiry_s: u32, will_delay_s: Option<u32>) -> Command
         expiry_s,
         will,
         is_forced: false,
+        evicted: None,
         claim: None,
     }
 }
@@ -209,6 +210,18 @@ fn a_takeover_fences_the_former_owner_and_sends_its_will() {
     );
     assert_eq!(scene.run(disconnect(1, 0, true)), Reply::Fenced);
     assert_eq!((&scene.wills[..], &scene.evicted[..]), (&[1][..], &[1][..]));
+}
+
+#[test]
+fn a_late_takeover_does_not_fence_a_later_owner() {
+    let mut scene = Scene::new(LIMITS);
+    let mut late = with(connect(2, 10, None), false, true);
+    if let Command::Connect { evicted, .. } = &mut late {
+        *evicted = Some(1);
+    }
+    scene.run(connect(3, 10, None));
+    assert_eq!(scene.run(late), Reply::InUse(owner(3)));
+    assert_eq!(scene.run(subscribe(3)), Reply::Done);
 }
 
 #[test]
