@@ -184,7 +184,10 @@ async fn begin_retention(scene: &Scene) {
 /// With retention, the keys stay parked.
 async fn resolve_parked_keys(scene: &Scene) {
     let (world, path) = (&scene.world, format!("/v1/parked/{GROUP}"));
-    while scene.shape.parks && scene.shape.cleanup != Cleanup::Retention {
+    if !scene.shape.parks || scene.shape.cleanup == Cleanup::Retention {
+        return;
+    }
+    loop {
         let pause_ms_max = if world.is_loading() { 10_000 } else { 1_000 };
         time::sleep(random::millis(0..=pause_ms_max)).await;
         let body = json!({"resolution": random::pick(&["release", "skip", "discard"])});

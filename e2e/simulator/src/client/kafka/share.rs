@@ -181,7 +181,6 @@ impl ShareMember {
                 partitions: vec![share_fetch::FetchPartition {
                     partition_index: index,
                     acknowledgement_batches: verdicts.iter().map(batch).collect(),
-                    ..Default::default()
                 }],
             }],
             forgotten_topics_data: Vec::from_iter(forgotten),

@@ -26,7 +26,7 @@ async fn live(world: &World, flow: &Flow) {
     // A return within the delay would cancel the will.
     let mut login = match delay_s {
         0 => Login::draw(
-            *random::pick(&["mortal", "other-mortal"]),
+            random::pick::<&str>(&["mortal", "other-mortal"]),
             random::one_in(3),
         ),
         _ => Login::draw(&format!("mortal-{number}"), true),
