@@ -18,7 +18,6 @@ mod upgrade;
 mod workload;
 mod world;
 
-use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
@@ -29,12 +28,8 @@ use crate::scenario::Choice;
 #[derive(Parser)]
 #[command(name = "simulate")]
 struct Options {
-    /// The `millrace` binary
-    #[arg(long, env = "MILLRACE", global = true, default_value = "millrace")]
-    binary: PathBuf,
-    /// Start the cluster on this binary of a release, and upgrade it during the faults
-    #[arg(long, global = true, value_name = "BINARY")]
-    upgrade_from: Option<PathBuf>,
+    #[command(flatten)]
+    runner: Runner,
     #[command(subcommand)]
     command: Command,
 }
@@ -55,15 +50,7 @@ enum Command {
 }
 
 fn main() -> anyhow::Result<ExitCode> {
-    let Options {
-        binary,
-        upgrade_from,
-        command,
-    } = Options::parse();
-    let runner = Runner {
-        binary,
-        upgrade_from,
-    };
+    let Options { runner, command } = Options::parse();
     let has_passed = match command {
         Command::Seeds(options) => search::run(&runner, &options)?,
         Command::Replay(choice) => {

@@ -11,7 +11,7 @@ use anyhow::Context as _;
 use futures::future::select;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use simulated_os::{task, time, trace};
+use simulated_os::{random, task, time, trace};
 
 use crate::check::{self, Counts, Violation};
 use crate::client::admin;
@@ -22,11 +22,18 @@ use crate::{coverage, fault, upgrade, workload};
 
 /// In simulated time, for each of the start, the healing and the reading.
 const PATIENCE: Duration = Duration::from_secs(400);
-const MEMORY_FOLDER: &str = "/dev/shm";
 
+#[derive(clap::Args)]
 pub(crate) struct Runner {
-    pub(crate) binary: PathBuf,
-    pub(crate) upgrade_from: Option<PathBuf>,
+    /// The `millrace` binary
+    #[arg(long, env = "MILLRACE", global = true, default_value = "millrace")]
+    binary: PathBuf,
+    /// Start the cluster on this binary of a release, and upgrade it during the faults
+    #[arg(long, global = true, value_name = "BINARY")]
+    upgrade_from: Option<PathBuf>,
+    /// A folder on tmpfs, which reuses no inode number and lists files in a fixed order
+    #[arg(long, global = true, default_value = "/dev/shm", hide = true)]
+    disks: PathBuf,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -45,7 +52,7 @@ impl Runner {
     pub(crate) fn run(&self, scenario: &Scenario) -> anyhow::Result<Report> {
         let directory = tempfile::Builder::new()
             .prefix("millrace-")
-            .tempdir_in(MEMORY_FOLDER)?;
+            .tempdir_in(&self.disks)?;
         let mut command = Command::new("/proc/self/exe");
         command
             .args(["child", "--binary"])
@@ -128,10 +135,12 @@ async fn play(scenario: Scenario, cluster: Rc<Cluster>, binary: PathBuf, directo
     let start = |name: &String| {
         let workload =
             workload::named(name).unwrap_or_else(|| panic!("there is no workload {name}"));
-        (
-            workload.name,
-            task::spawn((workload.run)(Rc::clone(&world))),
-        )
+        // A workload keeps its shape when the scenario shrinks or the broker changes.
+        let seed = name.bytes().fold(world.scenario.seed, |seed, byte| {
+            seed.rotate_left(7) ^ u64::from(byte)
+        });
+        let running = random::apart(seed, (workload.run)(Rc::clone(&world)));
+        (workload.name, task::spawn(running))
     };
     let workloads: Vec<_> = world.scenario.workloads.iter().map(start).collect();
     let upgrade = task::spawn(upgrade::roll(Rc::clone(&world)));

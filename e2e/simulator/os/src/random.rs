@@ -1,7 +1,10 @@
-//! The one source of chance in a run.
+//! All chance in a run.
 
 use std::cell::RefCell;
+use std::future::poll_fn;
+use std::mem::swap;
 use std::ops::RangeInclusive;
+use std::pin::pin;
 use std::time::Duration;
 
 use fastrand::Rng;
@@ -12,6 +15,18 @@ thread_local! {
 
 pub(crate) fn seed(seed: u64) {
     RNG.set(Rng::with_seed(seed));
+}
+
+/// Gives `future` chance of its own, so that it draws the same numbers whatever else runs.
+pub async fn apart<T>(seed: u64, future: impl Future<Output = T>) -> T {
+    let (mut future, mut own) = (pin!(future), Rng::with_seed(seed));
+    poll_fn(|context| {
+        RNG.with_borrow_mut(|rng| swap(rng, &mut own));
+        let polled = future.as_mut().poll(context);
+        RNG.with_borrow_mut(|rng| swap(rng, &mut own));
+        polled
+    })
+    .await
 }
 
 pub fn below(bound: u64) -> u64 {

@@ -121,7 +121,10 @@ async fn passing(cluster: &Cluster, fault: &Fault, broker: &Broker) {
             .await;
         }
         Kind::Reset => net::reset(own, random::within(1..=3)),
-        Kind::LateRequests => keep(net::stall(own, 3, lasts), lasts).await,
+        Kind::LateRequests => {
+            net::stall(own, 3, lasts);
+            sleep(lasts).await;
+        }
         Kind::ClockStep => {
             let step_ms = random::pick(&[300, 5_000, 600_000]) * random::pick(&[-1, 1]);
             host.clock_error_ms.set(step_ms);

@@ -62,7 +62,7 @@ pub(super) fn change(process: &Process, fd: u64, position: Option<u64>, len: u64
     let real = fs::metadata(link(process, fd))?;
     let (disk, now) = (&process.host.disk, process.host.wall_time());
     if len > 0 {
-        let end = position.unwrap_or_else(|| real.len()) + len;
+        let end = position.unwrap_or(real.len()) + len;
         let allocated = real
             .len()
             .max(real.blocks() * 512)
