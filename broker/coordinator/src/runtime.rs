@@ -125,6 +125,7 @@ struct Slot<M: Machine> {
     epoch: Epoch,
     requests: mpsc::Sender<Request<M>>,
     ready: Arc<AtomicBool>,
+    journal: Arc<dyn Journal>,
     task: JoinHandle<()>,
 }
 
@@ -322,12 +323,13 @@ impl<M: Machine> Inner<M> {
             epoch,
             images: self.metadata.watch(),
         };
-        let task = tokio::spawn(shard::run(journal, setup, mailbox, Arc::clone(&ready)));
+        let running = shard::run(Arc::clone(&journal), setup, mailbox, Arc::clone(&ready));
         Slot {
             epoch,
             requests,
             ready,
-            task,
+            journal,
+            task: tokio::spawn(running),
         }
     }
 }
@@ -336,6 +338,9 @@ impl<M: Machine> Slot<M> {
     fn mailbox(&self) -> Result<mpsc::Sender<Request<M>>, Unavailable> {
         if self.task.is_finished() {
             Err(Unavailable::NotCoordinator)
+        } else if self.journal.is_cut_off() {
+            // An answer without a write, such as a committed offset, could be older than what a successor has acknowledged.
+            Err(Unavailable::NotAvailable)
         } else if self.ready.load(Ordering::Acquire) {
             Ok(self.requests.clone())
         } else {

@@ -114,6 +114,10 @@ impl Journal for Memory {
         })
     }
 
+    fn is_cut_off(&self) -> bool {
+        false
+    }
+
     fn committed(&self, _end: Offset) -> BoxFuture<'static, bool> {
         Box::pin(async { true })
     }

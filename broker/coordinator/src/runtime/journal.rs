@@ -24,6 +24,9 @@ pub(crate) trait Journal: Send + Sync + 'static {
 
     /// Waits until all before `end` is committed. False when this broker leads no longer.
     fn committed(&self, end: Offset) -> BoxFuture<'static, bool>;
+
+    /// Another broker may lead by now, and this one would not learn of it.
+    fn is_cut_off(&self) -> bool;
 }
 
 /// The records may still be committed later, by this leader or another.
@@ -95,6 +98,10 @@ impl Journal for OfPartition {
 
     fn end(&self) -> Offset {
         self.handle.status().log_end
+    }
+
+    fn is_cut_off(&self) -> bool {
+        self.handle.is_cut_off()
     }
 
     fn committed(&self, end: Offset) -> BoxFuture<'static, bool> {
