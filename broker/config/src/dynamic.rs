@@ -215,8 +215,10 @@ fn check_cleaner(
     if let Some(why) = why {
         return Err(refused(format!("Log cleaner threads {why}")));
     }
-    let bytes = then("log.cleaner.dedupe.buffer.size").unwrap_or(i64::MAX);
-    if bytes / after < THREAD_BYTES_MIN {
+    let buffer = "log.cleaner.dedupe.buffer.size";
+    // The file may have a smaller buffer, which must not block changes of other keys.
+    let is_changed = before != after || now(buffer) != then(buffer);
+    if is_changed && then(buffer).unwrap_or(i64::MAX) / after < THREAD_BYTES_MIN {
         return Err(refused(
             "requirement failed: log.cleaner.dedupe.buffer.size must be at least 1MB per cleaner thread."
                 .to_owned(),
@@ -230,4 +232,24 @@ pub fn items(list: &str) -> impl Iterator<Item = &str> {
     list.split(',')
         .map(str::trim)
         .filter(|item| !item.is_empty())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_small_cleaner_buffer_in_the_file_refuses_only_changes_of_the_cleaner() {
+        let with = |threads| {
+            move |key: &str| {
+                Some(if key.ends_with("threads") {
+                    threads
+                } else {
+                    4096
+                })
+            }
+        };
+        assert!(check_cleaner(with(1), with(1)).is_ok());
+        assert!(check_cleaner(with(1), with(2)).is_err());
+    }
 }
