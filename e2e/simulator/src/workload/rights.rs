@@ -25,7 +25,7 @@ pub(super) const WORKLOAD: Workload = Workload {
             "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
         ),
         // The other workloads.
-        ("super.users", "User:ANONYMOUS;User:guest"),
+        ("super.users", "User:ANONYMOUS;User:amqp;User:device"),
     ],
     bounds: &[],
     expects: &["rights: allowed", "rights: denied"],
