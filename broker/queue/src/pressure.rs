@@ -11,6 +11,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
+use std::time::Duration;
 
 use model::BrokerId;
 use parking_lot::Mutex;
@@ -27,6 +28,11 @@ use super::metrics::Metrics;
 const GRACE_BYTES: u64 = 1 << 20;
 /// The grace while no broker is short of disk.
 const UNLIMITED: u64 = u64::MAX;
+
+/// A broker repeats its shortage this often. A peer that took it for dead has forgotten the shortage.
+pub(crate) const TELL_AGAIN: Duration = Duration::from_secs(5);
+/// A shortage that is not repeated has ended. The notice of its end can be lost, or overtaken by an older one.
+const TOLD_FOR: Duration = TELL_AGAIN.saturating_mul(3);
 
 /// What there is too little of.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -93,7 +99,8 @@ pub(crate) struct Pressure {
 #[derive(Default)]
 struct Known {
     here: Option<Shortage>,
-    others: BTreeMap<BrokerId, Shortage>,
+    /// With the time of the last notice.
+    others: BTreeMap<BrokerId, (Shortage, Instant)>,
 }
 
 impl Default for Pressure {
@@ -146,7 +153,8 @@ impl Pressure {
     /// The brokers that are short of disk, in the order of their ids.
     pub(crate) fn full_disks(&self, this: BrokerId) -> Vec<BrokerId> {
         let known = self.known.lock();
-        let mut all = known.others.clone();
+        let others = known.others.iter().map(|(id, told)| (*id, told.0));
+        let mut all: BTreeMap<_, _> = others.collect();
         all.extend(known.here.map(|shortage| (this, shortage)));
         all.retain(|_, shortage| shortage.has_disk());
         all.into_keys().collect()
@@ -173,14 +181,20 @@ impl Pressure {
     pub(crate) fn set_other(&self, broker: BrokerId, shortage: Option<Shortage>) {
         let mut known = self.known.lock();
         match shortage {
-            Some(shortage) => known.others.insert(broker, shortage),
+            Some(shortage) => known.others.insert(broker, (shortage, Instant::now())),
             None => known.others.remove(&broker),
         };
         self.combine(&known);
     }
 
+    fn expire_others(&self, now: Instant) {
+        let mut known = self.known.lock();
+        known.others.retain(|_, (_, told)| now < *told + TOLD_FOR);
+        self.combine(&known);
+    }
+
     fn combine(&self, known: &Known) {
-        let all = || known.here.into_iter().chain(known.others.values().copied());
+        let all = || known.others.values().map(|told| told.0).chain(known.here);
         let now = Shortage::new(
             all().any(Shortage::has_memory),
             all().any(Shortage::has_disk),
@@ -223,6 +237,7 @@ pub(crate) async fn watch(links: Weak<Links>, dir: PathBuf, metrics: Metrics) {
         memory = budget.is_short(memory);
         metrics.set_memory(budget.used_bytes());
         links.pressure().set_here(Shortage::new(memory, full));
+        links.pressure().expire_others(Instant::now());
         if passed && budget.is_tight() {
             for driver in links.drivers() {
                 // A driver that has ended has no caches.

@@ -2,8 +2,9 @@
 #![allow(clippy::unwrap_used)]
 
 use model::BrokerId;
+use tokio::time::Instant;
 
-use super::{Pressure, Shortage};
+use super::{Pressure, Shortage, TELL_AGAIN, TOLD_FOR};
 use crate::testing::{Broker, message, transient};
 use crate::{Config, Outcome};
 
@@ -46,6 +47,16 @@ fn full_disks_are_named_and_a_lack_of_memory_is_not() {
     assert_eq!(pressure.full_disks(BrokerId(1)), [1, 2].map(BrokerId));
     pressure.set_here(None);
     assert_eq!(pressure.full_disks(BrokerId(1)), [BrokerId(2)]);
+}
+
+#[test]
+fn the_shortage_of_another_broker_ends_unless_it_is_repeated() {
+    let (pressure, before) = (Pressure::default(), Instant::now());
+    pressure.set_other(BrokerId(2), Some(Shortage::Disk));
+    pressure.expire_others(before + 2 * TELL_AGAIN);
+    assert!(pressure.lacks_disk());
+    pressure.expire_others(Instant::now() + TOLD_FOR);
+    assert!(!pressure.lacks_disk() && pressure.episode().is_none());
 }
 
 #[test]

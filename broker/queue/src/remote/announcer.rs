@@ -11,13 +11,10 @@ use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
 use super::frame::Frame;
-use crate::pressure::Shortage;
+use crate::pressure::{Shortage, TELL_AGAIN};
 
 /// Between two tries to tell a peer that answers heartbeats.
 const RETRY: Duration = Duration::from_millis(200);
-/// How often a shortage is told again: a peer forgets it when it takes this broker for dead, which this
-/// broker need not notice.
-const TELL_AGAIN: Duration = Duration::from_secs(5);
 
 /// Runs until the broker goes down.
 pub(super) async fn run(mesh: Mesh, here: watch::Receiver<Option<Shortage>>) {
