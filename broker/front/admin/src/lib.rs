@@ -23,6 +23,7 @@ mod exchange;
 mod failure;
 mod feature;
 mod figures;
+mod fresh;
 mod gate;
 mod group;
 mod health;
@@ -181,7 +182,8 @@ fn whole(parts: Parts) -> Router {
         pre_stops: pre_stop::Waiting::default(),
     };
     kafka::serve_peers(&api);
-    routes().with_state(api)
+    let fresh = axum::middleware::from_fn_with_state(api.clone(), fresh::await_metadata);
+    routes().layer(fresh).with_state(api)
 }
 
 /// The router's debug output, which is the only way in which axum lists its paths.
