@@ -1,4 +1,4 @@
-//! What a long search must have reached.
+//! The features, faults and rare branches that a long search must reach.
 
 use clap::ValueEnum as _;
 use simulated_os::trace::Line;

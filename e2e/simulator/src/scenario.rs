@@ -1,4 +1,4 @@
-//! What a seed draws before its run: the cluster, its settings, the workloads and the faults.
+//! The plan that a seed draws before its run: the cluster, its settings, the workloads and the faults.
 
 use std::collections::BTreeMap;
 use std::fs;

@@ -64,7 +64,7 @@ pub(crate) enum Trouble {
     LatePut,
 }
 
-/// What the store has lost for good.
+/// The permanent losses of the store.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Losses {
     pub(crate) has_missing: bool,

@@ -1,4 +1,4 @@
-//! What the workloads and the faults of one run share.
+//! The shared state of the workloads and the faults of one run.
 
 use std::cell::Cell;
 use std::path::PathBuf;

@@ -30,7 +30,7 @@ pub struct Disk {
     changes: Changes,
 }
 
-/// What `statx` reports in place of the real values. The times are since 1970.
+/// The values that `statx` reports in place of the real values. The times are since 1970.
 #[derive(Clone, Copy)]
 pub(crate) struct Facts {
     pub(crate) inode: u64,
@@ -73,7 +73,7 @@ impl Disk {
         self.changes.until(|| self.syncs.get() > before).await;
     }
 
-    /// What a power loss would leave now.
+    /// The files that a power loss would leave now.
     pub fn snapshot(&self) -> io::Result<Snapshot> {
         let mut draw: Draw = Box::new(random::below);
         self.volume.remains(&mut draw).map(Snapshot)

@@ -132,7 +132,7 @@ impl Process {
         self.changes.until_some(|| self.status()).await
     }
 
-    /// What the process has written to standard output.
+    /// The text that the process has written to standard output.
     pub fn output(&self) -> String {
         String::from_utf8_lossy(&self.output.borrow()).into_owned()
     }

@@ -1,4 +1,4 @@
-//! What happened in a run: a timeline for people, and a digest that shows whether two runs were equal.
+//! The record of a run: a timeline for people, and a digest that shows whether two runs were equal.
 
 use std::cell::{Cell, RefCell};
 use std::fmt;

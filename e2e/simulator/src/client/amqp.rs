@@ -43,7 +43,7 @@ pub(crate) struct Delivery {
     pub(crate) body: Bytes,
 }
 
-/// What a broker sends without a request.
+/// A frame that a broker sends without a request.
 pub(crate) enum Event {
     Delivered(Delivery),
     Confirmed {

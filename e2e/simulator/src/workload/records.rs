@@ -33,7 +33,7 @@ pub(super) const WORKLOAD: Workload = Workload {
 
 pub(super) const RETENTION_BYTES: usize = 8_000;
 
-/// What the clients know about one partition.
+/// The knowledge of the clients about one partition.
 pub(super) struct History {
     pub(super) partition: Partition,
     has_retention: bool,

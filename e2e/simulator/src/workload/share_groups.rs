@@ -76,7 +76,7 @@ const GROUP: &str = "shared";
 const TOPIC: &str = "shared";
 const LETTERS_TOPIC: &str = "dlq.shared";
 
-/// What the clients of the group share.
+/// The shared state of the clients of the group.
 struct Scene {
     world: Rc<World>,
     shape: Shape,

@@ -1,4 +1,4 @@
-//! What a process learns about its machine. Each host has two processors and 4 GiB, whatever the real machine has.
+//! The facts that a process learns about its machine. Each host has two processors and 4 GiB, whatever the real machine has.
 
 use std::path::Path;
 

@@ -30,7 +30,7 @@ pub(crate) struct Group {
     coordinator: Option<i32>,
 }
 
-/// Who commits.
+/// The client that commits.
 #[derive(Clone, Debug)]
 pub(crate) struct Identity {
     pub(crate) member: Str,

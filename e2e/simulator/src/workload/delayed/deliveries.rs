@@ -21,7 +21,7 @@ const RELEASED: &str = "each delayed record is released";
 /// Far more than the longest delay, and than a broker needs to follow its clock.
 const PATIENCE: Duration = Duration::from_secs(90);
 
-/// What the readers of one partition got.
+/// The records that the readers of one partition got.
 pub(super) struct Deliveries<'a> {
     topic: &'a Topic<'a>,
     partition: &'a Partition,

@@ -1,4 +1,4 @@
-//! Who has owned each partition in each generation.
+//! The owner of each partition in each generation.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

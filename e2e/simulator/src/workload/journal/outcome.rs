@@ -1,4 +1,4 @@
-//! What the clients know about the end of one transaction.
+//! The knowledge of the clients about the end of one transaction.
 
 use std::cell::Cell;
 use std::fmt::{self, Display};

@@ -1,4 +1,4 @@
-//! What the clients of one queue have sent and seen.
+//! The messages that the clients of one queue have sent and seen.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;

@@ -1,4 +1,4 @@
-//! What the members have seen of each record of one partition, and the rules about deliveries.
+//! The deliveries of each record of one partition, and the rules about deliveries.
 
 use std::time::Duration;
 

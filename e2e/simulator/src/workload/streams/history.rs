@@ -1,4 +1,4 @@
-//! What the clients of a stream have sent and seen, and the rules for it.
+//! The messages that the clients of a stream have sent and seen, and the rules for it.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -48,7 +48,7 @@ pub(super) enum Start {
     Time(u64),
 }
 
-/// What one consumer has got.
+/// The messages that one consumer has got.
 pub(super) struct Reading {
     pub(super) start: Start,
     pub(super) filter: Option<&'static str>,
