@@ -17,6 +17,8 @@ use crate::scenario::Settings;
 
 const SIGKILL: i32 = 9;
 const GRACE: Duration = Duration::from_secs(60);
+/// A log filter changes the history, because each line is a system call. Only a build of `planted/run` reads the other.
+const PASSED_VARIABLES: [&str; 2] = ["RUST_LOG", "PLANTED_FAULT"];
 
 pub(crate) struct Broker {
     pub(crate) id: i32,
@@ -122,9 +124,9 @@ impl Broker {
             .collect();
         fs::write(self.host.directory().join("properties"), lines)
             .expect("the host has a directory");
-        // A filter changes the history, because each line of the log is a system call.
-        let variables =
-            Vec::from_iter(std::env::var("RUST_LOG").map(|filter| ("RUST_LOG".to_owned(), filter)));
+        let variables: Vec<_> = (PASSED_VARIABLES.iter())
+            .filter_map(|&name| Some((name.to_owned(), std::env::var(name).ok()?)))
+            .collect();
         trace::note(Rc::clone(&self.host.name), "the process starts");
         Process::spawn(
             &self.host,
