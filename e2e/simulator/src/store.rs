@@ -109,12 +109,21 @@ impl Store {
     }
 
     pub(crate) fn snapshot(&self) -> Snapshot {
-        let mut copies = self.copies.borrow_mut();
-        copies.push(self.main.borrow().unharmed());
         Snapshot {
-            url: format!("s3://copy-{}", copies.len() - 1),
+            url: self.add(self.main.borrow().unharmed()),
             losses: self.losses.get(),
         }
+    }
+
+    /// Returns the URL of a new, empty bucket.
+    pub(crate) fn add_bucket(&self) -> String {
+        self.add(Bucket::default())
+    }
+
+    fn add(&self, bucket: Bucket) -> String {
+        let mut copies = self.copies.borrow_mut();
+        copies.push(bucket);
+        format!("s3://copy-{}", copies.len() - 1)
     }
 
     async fn listen(self: Rc<Self>) {

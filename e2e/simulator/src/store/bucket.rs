@@ -17,6 +17,8 @@ pub(super) struct Bucket {
     pub(super) version: u64,
     /// The batches of each slab that a broker has read. The brokers may have deleted their own copies of these.
     read_batches: BTreeSet<Bytes>,
+    /// The records with this text may have no replica.
+    pub(super) spared: Option<&'static str>,
 }
 
 #[derive(Clone)]
@@ -75,11 +77,16 @@ impl Bucket {
     /// A broker deletes records only after the leader has read them back.
     pub(super) fn may_be_only_copy(&self, object: &Object) -> bool {
         let batches = object.batches();
-        batches.iter().any(|of| self.read_batches.contains(of))
+        let has =
+            |batch: &Bytes, text: &str| batch.windows(text.len()).any(|of| of == text.as_bytes());
+        let is_spared = |batch| self.spared.is_some_and(|text| has(batch, text));
+        batches
+            .iter()
+            .any(|of| self.read_batches.contains(of) || is_spared(of))
     }
 
     pub(super) fn has_only_copies(&self) -> bool {
-        !self.read_batches.is_empty()
+        !self.read_batches.is_empty() || self.spared.is_some()
     }
 
     pub(super) fn unharmed(&self) -> Self {

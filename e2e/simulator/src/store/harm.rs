@@ -46,6 +46,15 @@ impl Store {
         self.remove(&keys);
     }
 
+    /// From now on, no fault destroys a record with this text. Returns false if one may be destroyed already.
+    pub(crate) fn spare(&self, text: &'static str) -> bool {
+        let is_sound = !self.losses.get().has_any();
+        if is_sound {
+            self.main.borrow_mut().spared = Some(text);
+        }
+        is_sound
+    }
+
     /// The batches before it stay sound, so the slab may be their only copy.
     async fn damage_footer(&self) {
         let draw = || self.draw_key(|_, object| object.content == Content::Slab);

@@ -1,19 +1,24 @@
 //! A causal chain of writes under a continuous backup, and restores of its points into further clusters.
 
 mod chain;
+mod messages;
+mod objects;
 mod restore;
+mod standby;
 mod verify;
+mod writer;
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 use std::time::Duration;
 
-use futures::future::join3;
+use futures::future::{OptionFuture, join5};
 use serde_json::{Value, json};
 use simulated_os::{random, time, trace};
 
-use self::chain::Chain;
+use self::chain::{Chain, Held};
 use self::restore::{Choice, Order};
+use self::standby::Standby;
 use self::verify::Report;
 use super::{Workload, second_cluster};
 use crate::check::{self, Excuse, ensure};
@@ -44,6 +49,10 @@ pub(super) const WORKLOAD: Workload = Workload {
         "backup: restored a named point",
         "backup: restored to a time",
         "backup: restored a point inside the chain",
+        "backup: restored single objects",
+        "backup: read a restored queue",
+        "backup: promoted a standby",
+        "backup: a standby has taken over",
         "backup: verified",
         "store: deleted Backup",
     ],
@@ -92,11 +101,23 @@ async fn run(world: Rc<World>) {
         named: RefCell::default(),
         started: Cell::default(),
     };
-    let writer = backup.chain.write(&world);
-    let (.., early) = join3(writer, backup.name_points(), backup.interrupt()).await;
+    let (.., early, standby, copies) = join5(
+        writer::run(&world, &backup.chain),
+        backup.name_points(),
+        backup.interrupt(),
+        OptionFuture::from(random::one_in(2).then(|| Standby::follow(&backup))),
+        OptionFuture::from(random::one_in(2).then(|| backup.restore_objects())),
+    )
+    .await;
     world.await_phase(Phase::Reading).await;
+    if let Some(standby) = standby {
+        standby.check().await;
+    }
+    if let Some(copies) = copies.flatten() {
+        backup.check_objects(&copies).await;
+    }
     backup.leap().await;
-    let Some(status) = time::timeout(PATIENCE, backup.await_last_point()).await else {
+    let Some(status) = time::timeout(PATIENCE, backup.await_point(LAST_NAME)).await else {
         let status = admin::get(&world.cluster, "/v1/backup").await;
         return check::fail("the backup is current again after the faults", status);
     };
@@ -152,14 +173,13 @@ impl Backup<'_> {
     }
 
     /// Names a point, and returns the first status in which it is ready and the backup is current.
-    async fn await_last_point(&self) -> Value {
-        let (cluster, path) = (&self.world.cluster, format!("/v1/backups/{LAST_NAME}"));
+    async fn await_point(&self, name: &str) -> Value {
+        let (cluster, path) = (&self.world.cluster, format!("/v1/backups/{name}"));
         admin::insist(cluster, "PUT", &path, &json!({})).await;
         loop {
             let status = admin::get(cluster, "/v1/backup").await;
-            let mut named = status["backups"].as_array().into_iter().flatten();
-            let last = named.find(|of| of["name"] == LAST_NAME);
-            if status["state"] == "current" && last.is_some_and(|of| of["state"] != "pending") {
+            let is_taken = state_of(&status, name).is_some_and(|state| state != "pending");
+            if status["state"] == "current" && is_taken {
                 trace::note("backup", format_args!("the status is {status}"));
                 return status;
             }
@@ -230,10 +250,8 @@ impl Backup<'_> {
 
     fn check_named(&self, status: &Value, report: &Report) {
         for (name, _) in self.named.borrow().iter() {
-            let mut listed = status["backups"].as_array().into_iter().flatten();
-            let is_ready = listed.any(|of| of["name"] == **name && of["state"] == "ready");
             ensure!(
-                !is_ready || report.has_restorable(name),
+                state_of(status, name) != Some("ready") || report.has_restorable(name),
                 "a named backup that is ready can be restored",
                 "{name} is not restorable in {report}"
             );
@@ -242,7 +260,10 @@ impl Backup<'_> {
 
     async fn restore(&self, order: &Order<'_>) {
         let restored = restore::start(self.world, self.next_number(), order).await;
-        let (point, held) = (&restored.point, self.chain.read(&restored.cluster).await);
+        let (point, held) = (
+            &restored.point,
+            self.chain.read(&restored.cluster, "").await,
+        );
         second_cluster::stop(&restored.cluster);
         let time_ms = point["time_ms"].as_i64().unwrap_or_default();
         if let Choice::Time(asked_ms) = order.choice {
@@ -250,16 +271,26 @@ impl Backup<'_> {
             ensure!(time_ms <= asked_ms, rule, "{point} is after {asked_ms}");
         }
         let is_named = matches!(order.choice, Choice::Named(_));
-        if point["behind"]["count"] != 0 && !is_named {
-            return check::excuse(&NOT_WHOLE);
+        let rule = "a named backup has a whole point";
+        ensure!(!is_named || point["behind"]["count"] == 0, rule, "{point}");
+        if self.check_point(&held, order.acknowledged, point) {
+            check::count(format!("backup: restored {}", order.choice));
         }
+    }
+
+    /// Returns whether the point is whole. It follows at least `acknowledged` steps of the chain.
+    fn check_point(&self, held: &Held, acknowledged: usize, point: &Value) -> bool {
+        if point["behind"]["count"] != 0 {
+            check::excuse(&NOT_WHOLE);
+            return false;
+        }
+        let time_ms = point["time_ms"].as_i64().unwrap_or_default();
         let by_time = match self.has_clock_steps() {
             true => 0,
             false => self.chain.acknowledged_before(time_ms),
         };
-        let len_min = order.acknowledged.max(by_time);
-        self.chain.check_instant(&held, len_min, point);
-        check::count(format!("backup: restored {}", order.choice));
+        (self.chain).check_instant(held, acknowledged.max(by_time), point);
+        true
     }
 
     /// The time of a point is that of the controller's clock.
@@ -271,4 +302,9 @@ impl Backup<'_> {
     fn next_number(&self) -> u8 {
         self.started.replace(self.started.get() + 1)
     }
+}
+
+fn state_of<'a>(status: &'a Value, name: &str) -> Option<&'a str> {
+    let mut named = status["backups"].as_array()?.iter();
+    named.find(|of| of["name"] == name)?["state"].as_str()
 }

@@ -1,17 +1,23 @@
-//! A link that mirrors a topic until its planned promotion. The faults hit either the source or the mirror.
+//! A link that mirrors a topic until its promotion or fail-over. The faults hit either the source or the mirror.
+
+mod ending;
+mod log;
+mod resync;
 
 use std::cell::Cell;
 use std::rc::Rc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures::future::{join, join_all};
+use futures::future::{OptionFuture, join, join_all};
 use kafka_wire::ErrorCode;
 use model::Offset;
-use model::batch::{Builder, Record};
+use model::batch::Builder;
 use serde_json::{Value, json};
 use simulated_os::{random, time, trace};
 
+use self::ending::Ending;
+use self::log::Log;
 use super::{Workload, second_cluster};
 use crate::check::{self, ensure};
 use crate::client::kafka::fetch::Isolation::Uncommitted;
@@ -29,7 +35,11 @@ pub(super) const WORKLOAD: Workload = Workload {
         "links: read from a mirror",
         "links: forwarded",
         "links: promoted",
+        "links: failed over",
+        "links: failed over behind the source",
         "links: written after the promotion",
+        "links: copied an offset",
+        "links: resynced",
     ],
     excuses: &[],
     run: |world| Box::pin(run(world)),
@@ -39,97 +49,91 @@ const TOPIC: &str = "linked";
 const PATH: &str = "/v1/links/first";
 const SUBNET: u8 = 5;
 
-struct Link<'a> {
+struct Clusters<'a> {
     world: &'a World,
     source: Rc<Cluster>,
     mirror: Rc<Cluster>,
-    /// The producers write to the mirror, also during its promotion.
-    forwards: bool,
-    promotion_at: Duration,
-    is_promoted: Cell<bool>,
 }
 
-/// A partition with one producer at a time, so that each offset has a known value.
-struct Log {
-    partition: Partition,
-    sent: Cell<i64>,
-    acknowledged: Cell<i64>,
+struct Link<'a> {
+    clusters: &'a Clusters<'a>,
+    ending: Ending,
+    ends_at: Duration,
+    is_promoted: Cell<bool>,
 }
 
 async fn run(world: Rc<World>) {
     let other = second_cluster::start(&world, ("other", SUBNET), Settings::new());
     other.await_whole().await;
-    let mut clusters = [Rc::clone(&world.cluster), Rc::clone(&other)];
-    clusters.rotate_left(random::index(2));
-    let [source, mirror] = clusters;
-    let link = Link {
+    let mut both = [Rc::clone(&world.cluster), Rc::clone(&other)];
+    both.rotate_left(random::index(2));
+    let [source, mirror] = both;
+    let clusters = Clusters {
         world: &world,
         source,
         mirror,
-        forwards: random::one_in(2),
-        promotion_at: time::now() + random::millis(5_000..=world.scenario.load_ms.max(5_000)),
+    };
+    let link = Link {
+        clusters: &clusters,
+        ending: *random::pick(&Ending::ALL),
+        ends_at: time::now() + random::millis(5_000..=world.scenario.load_ms.max(5_000)),
         is_promoted: Cell::new(false),
     };
-    let logs = link.create().await;
-    let readers = join_all(logs.iter().map(|log| link.follow(log)));
-    join(link.move_over(&logs), readers).await;
-    world.await_phase(Phase::Reading).await;
-    join_all(logs.iter().map(|log| link.read_each_replica(log))).await;
+    let resyncs = (!random::one_in(4)).then(|| resync::run(&clusters));
+    join(link.run(), OptionFuture::from(resyncs)).await;
     second_cluster::stop(&other);
 }
 
-impl Link<'_> {
-    async fn create(&self) -> Vec<Log> {
-        let count = random::within(1..=3) as i32;
-        let body = json!({"partitions": count});
-        admin::insist(&self.source, "PUT", &format!("/v1/topics/{TOPIC}"), &body).await;
+impl Clusters<'_> {
+    async fn link(&self, path: &str, topic: &str, writes: &str) {
         let brokers = self.source.brokers.iter();
-        let bootstrap = Vec::from_iter(brokers.map(|of| of.address(KAFKA_PORT).to_string()));
-        let writes = if self.forwards { "forward" } else { "refuse" };
-        let kafka =
-            json!({"bootstrap": bootstrap, "topics": {"include": [TOPIC]}, "writes": writes});
-        admin::insist(
-            &self.mirror,
-            "PUT",
-            PATH,
-            &json!({"spec": {"kafka": kafka}}),
-        )
-        .await;
+        let kafka = json!({
+            "bootstrap": Vec::from_iter(brokers.map(|of| of.address(KAFKA_PORT).to_string())),
+            "topics": {"include": [topic]},
+            "groups": {"include": ["linked-*"]},
+            "writes": writes,
+        });
+        let body = json!({"spec": {"kafka": kafka}});
+        admin::insist(&self.mirror, "PUT", path, &body).await;
         // A producer must get its id from a broker that knows the link.
         for broker in &self.mirror.brokers {
-            while admin::call(broker, "GET", PATH, &Value::Null)
-                .await
-                .is_err()
-            {
+            while (admin::call(broker, "GET", path, &Value::Null).await).is_err() {
                 back_off().await;
             }
         }
-        let log = |index| Log {
-            partition: Partition {
-                topic: TOPIC.into(),
-                index,
-            },
-            sent: Cell::new(0),
-            acknowledged: Cell::new(0),
-        };
-        (0..count).map(log).collect()
+    }
+}
+
+impl Link<'_> {
+    async fn run(&self) {
+        let logs = self.create().await;
+        let readers = join_all(logs.iter().map(|log| self.follow(log)));
+        join(self.move_over(&logs), readers).await;
+        self.clusters.world.await_phase(Phase::Reading).await;
+        join_all(logs.iter().map(|log| self.read_each_replica(log))).await;
     }
 
-    async fn move_over(&self, logs: &[Log]) {
-        let write = async |cluster, goes_on: &dyn Fn() -> bool| {
-            join_all(logs.iter().map(|log| self.produce(cluster, log, goes_on))).await;
+    async fn create(&self) -> Vec<Log> {
+        let count = random::within(1..=3) as i32;
+        let (path, body) = (format!("/v1/topics/{TOPIC}"), json!({"partitions": count}));
+        admin::insist(&self.clusters.source, "PUT", &path, &body).await;
+        let writes = match self.ending {
+            Ending::Forwarding => "forward",
+            Ending::Promotion | Ending::FailOver => "refuse",
         };
-        let is_at_work = || self.world.is_loading() || !self.is_promoted.get();
-        if self.forwards {
-            join(write(&self.mirror, &is_at_work), self.promote()).await;
-        } else {
-            write(&self.source, &|| time::now() < self.promotion_at).await;
-            self.promote().await;
-            write(&self.mirror, &is_at_work).await;
-        }
+        self.clusters.link(PATH, TOPIC, writes).await;
+        let partition = |index| Partition {
+            topic: TOPIC.into(),
+            index,
+        };
+        (0..count).map(partition).map(Log::new).collect()
     }
 
-    /// Writes at least one batch.
+    /// Writes at least one batch to each log.
+    async fn write(&self, cluster: &Rc<Cluster>, logs: &[Log], goes_on: &dyn Fn() -> bool) {
+        join_all(logs.iter().map(|log| self.produce(cluster, log, goes_on))).await;
+    }
+
     async fn produce(&self, cluster: &Rc<Cluster>, log: &Log, goes_on: &dyn Fn() -> bool) {
         let (mut client, partition) = (Client::new(cluster, "producer"), &log.partition);
         let (producer, first) = (client.new_producer().await, log.acknowledged.get());
@@ -142,8 +146,7 @@ impl Link<'_> {
                 batch.push(time::wall_ms(), None, Some(&log.value(offset)));
             }
             let batch = batch.build().expect("it has records");
-            let answer = client.produce_until_answered(partition, batch).await;
-            trace::note("links", format_args!("{partition} answers {answer:?}"));
+            let answer = self.send(&mut client, partition, batch).await;
             ensure!(
                 answer == Ok(start),
                 "a link and its promotion lose and repeat nothing",
@@ -152,7 +155,7 @@ impl Link<'_> {
             log.acknowledged.set(log.sent.get());
             if was_promoted {
                 check::count("links: written after the promotion");
-            } else if self.forwards {
+            } else if self.ending == Ending::Forwarding {
                 check::count("links: forwarded");
             }
             time::sleep(random::millis(0..=1_500)).await;
@@ -162,28 +165,22 @@ impl Link<'_> {
         }
     }
 
-    /// Repeats the promotion until it succeeds, as the operator does.
-    async fn promote(&self) {
-        time::sleep_until(self.promotion_at).await;
-        let path = format!("{PATH}/promote");
+    /// A former leader that is cut off knows of no fail-over, and refuses as a mirror does.
+    async fn send(&self, client: &mut Client, to: &Partition, batch: Bytes) -> Result<i64, Error> {
         loop {
-            let status = &admin::get(&self.mirror, PATH).await["status"];
-            let rule = "a mirror of a sound source does not stop";
-            ensure!(status["state"] != "stopped", rule, "{status}");
-            if status["state"] == "promoted" {
-                check::count("links: promoted");
-                return self.is_promoted.set(true);
+            let answer = client.produce_until_answered(to, batch.clone()).await;
+            trace::note("links", format_args!("{to} answers {answer:?}"));
+            let is_refused = answer == Err(Error::Code(ErrorCode::PolicyViolation));
+            if !(is_refused && self.ending == Ending::FailOver) {
+                return answer;
             }
-            if let Ok(report) = admin::try_once(&self.mirror, "POST", &path, &json!({})).await {
-                trace::note("links", format_args!("the promotion reports {report}"));
-            }
-            time::sleep(random::millis(500..=4_000)).await;
+            back_off().await;
         }
     }
 
     async fn follow(&self, log: &Log) {
-        let (mut client, mut next) = (Client::new(&self.mirror, "consumer"), 0);
-        while self.world.is_loading() {
+        let (mut client, mut next) = (Client::new(&self.clusters.mirror, "consumer"), 0);
+        while self.clusters.world.is_loading() {
             match client.fetch(&log.partition, next, Uncommitted).await {
                 Ok(fetched) => {
                     log.check_read(next, &fetched.records);
@@ -201,10 +198,10 @@ impl Link<'_> {
 
     async fn read_each_replica(&self, log: &Log) {
         let (partition, end) = (&log.partition, log.acknowledged.get());
-        let replicas = topic::replicas(&self.mirror, partition).await;
+        let replicas = topic::replicas(&self.clusters.mirror, partition).await;
         for &broker in &replicas {
-            topic::make_leader(&self.mirror, partition, &replicas, broker).await;
-            let mut client = Client::new(&self.mirror, "reader");
+            topic::make_leader(&self.clusters.mirror, partition, &replicas, broker).await;
+            let mut client = Client::new(&self.clusters.mirror, "reader");
             let (offsets, records) = client.read_all(partition, Uncommitted).await;
             log.check_read(0, &records);
             ensure!(
@@ -212,25 +209,6 @@ impl Link<'_> {
                 "a link and its promotion lose and repeat nothing",
                 "{partition} has {offsets:?} on broker {broker}, and had {end}"
             );
-        }
-    }
-}
-
-impl Log {
-    fn value(&self, offset: i64) -> Bytes {
-        format!("{offset} of {}", self.partition).into()
-    }
-
-    fn check_read(&self, from: i64, records: &[Record]) {
-        for (offset, record) in (from..).zip(records) {
-            let is_same = record.offset.0 == offset && record.value == Some(self.value(offset));
-            ensure!(
-                is_same && offset < self.sent.get(),
-                "a mirror is a prefix of its source",
-                "{} has {record:?} in place of {offset}",
-                self.partition
-            );
-            check::count("links: read from a mirror");
         }
     }
 }

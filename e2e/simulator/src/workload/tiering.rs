@@ -1,10 +1,13 @@
 //! The clients of `records` on a tiered topic with a small local retention.
 
+mod lost_replicas;
+mod retries;
+
 use std::cell::RefCell;
 use std::rc::Rc;
 use std::time::Duration;
 
-use futures::future::{join, join_all, join3};
+use futures::future::{OptionFuture, join, join_all, join4};
 use kafka_wire::messages::list_offsets;
 use serde_json::{Value, json};
 use simulated_os::{random, time};
@@ -37,6 +40,8 @@ pub(super) const WORKLOAD: Workload = Workload {
         "tiering: read from the start",
         "tiering: left the disks",
         "tiering: new timeline",
+        "tiering: late retry",
+        "tiering: an empty replica leads",
         "store: deleted Manifest",
         "store: deleted Slab",
     ],
@@ -46,38 +51,55 @@ pub(super) const WORKLOAD: Workload = Workload {
 
 const TOPIC: &str = "tiered";
 const EARLIEST_LOCAL: i64 = -4;
+const LATEST_TIERED: i64 = -5;
 /// For each of the upload, the repairs and the last reading.
 const PATIENCE: Duration = Duration::from_secs(120);
 /// A broker frees an unused block after 15 seconds.
 const CACHE_LIFE: Duration = Duration::from_secs(16);
 
 async fn run(world: Rc<World>) {
+    let losses = (!random::one_in(4)).then(|| lost_replicas::run(&world));
+    join(serve(&world), OptionFuture::from(losses)).await;
+    within_patience(&world, "the tiers heal", await_health(&world)).await;
+}
+
+async fn serve(world: &World) {
     let has_retention = random::one_in(3);
     let retention = RETENTION_BYTES.to_string();
     let mut configs = vec![("segment.ms", *random::pick(&["1000", "5000", "600000"]))];
     configs.extend(has_retention.then_some(("retention.bytes", retention.as_str())));
-    let partitions = topic::create(&world, TOPIC, random::within(1..=2) as i32, &configs).await;
+    let partitions = topic::create(world, TOPIC, random::within(1..=2) as i32, &configs).await;
     let histories: Vec<_> = (partitions.iter())
         .map(|partition| RefCell::new(History::new(partition.clone(), has_retention)))
         .collect();
     let clients = histories.iter().map(|history| {
         let producers =
-            (0..random::within(1..=2)).map(|number| records::produce(&world, history, number));
-        let follower = records::consume(&world, history);
-        join3(join_all(producers), follower, replay(&world, history))
+            (0..random::within(1..=2)).map(|number| records::produce(world, history, number));
+        let follower = records::consume(world, history);
+        let retrier = async {
+            let partition = history.borrow().partition.clone();
+            if !has_retention {
+                retries::run(world, &partition).await;
+            }
+        };
+        join4(
+            join_all(producers),
+            follower,
+            replay(world, history),
+            retrier,
+        )
     });
-    join(join_all(clients), administer(&world)).await;
+    join(join_all(clients), administer(world)).await;
     world.await_phase(Phase::Reading).await;
     for partition in &partitions {
         let rule = "the records leave the disks after their local retention";
-        within_patience(&world, rule, await_offload(&world, partition)).await;
+        within_patience(world, rule, await_offload(world, partition)).await;
     }
     if random::one_in(2) {
         time::sleep(CACHE_LIFE).await;
     }
-    let readers = (histories.iter()).map(|history| records::read_each_replica(&world, history));
-    within_patience(&world, "each tiered record can be read", join_all(readers)).await;
-    within_patience(&world, "the tiers heal", await_health(&world)).await;
+    let readers = (histories.iter()).map(|history| records::read_each_replica(world, history));
+    within_patience(world, "each tiered record can be read", join_all(readers)).await;
 }
 
 /// Tiers the topic, perhaps while it serves, and may begin a new timeline later.
@@ -124,19 +146,19 @@ async fn replay(world: &World, history: &RefCell<History>) {
 async fn await_offload(world: &World, partition: &Partition) {
     let mut client = Client::new(&world.cluster, "observer");
     let end = client.offsets(partition, Uncommitted).await.end;
-    while local_start(&mut client, partition).await < Some(end) {
+    while special_offset(&mut client, partition, EARLIEST_LOCAL).await < Some(end) {
         client.forget_leader(partition);
         time::sleep(Duration::from_secs(1)).await;
     }
     check::count("tiering: left the disks");
 }
 
-async fn local_start(client: &mut Client, partition: &Partition) -> Option<i64> {
+async fn special_offset(client: &mut Client, partition: &Partition, timestamp: i64) -> Option<i64> {
     let leader = client.leader(partition).await;
     let wanted = list_offsets::ListOffsetsPartition {
         partition_index: partition.index,
         current_leader_epoch: leader.epoch,
-        timestamp: EARLIEST_LOCAL,
+        timestamp,
     };
     let request = list_offsets::Request {
         replica_id: -1,
@@ -146,7 +168,7 @@ async fn local_start(client: &mut Client, partition: &Partition) -> Option<i64> 
         }],
         ..Default::default()
     };
-    let answer = client.call(leader.broker, 8, &request).await.ok()?;
+    let answer = client.call(leader.broker, 9, &request).await.ok()?;
     let found = &answer.topics[0].partitions[0];
     (found.error_code == 0).then_some(found.offset)
 }
