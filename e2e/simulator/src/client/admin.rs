@@ -11,6 +11,8 @@ use crate::check;
 use crate::cluster::{ADMIN_PORT, Broker, Cluster};
 
 const TIMEOUT: Duration = Duration::from_secs(15);
+/// This refusal changes nothing, and ends when the handover is cancelled.
+const HANDED_OVER: &str = "the cluster has handed over";
 
 #[derive(Debug)]
 pub(crate) enum Error {
@@ -59,7 +61,7 @@ pub(crate) async fn call(
     }
 }
 
-/// Asks any broker once, and notes a change in the timeline.
+/// Asks any broker once, or until its handover ends, and notes a change in the timeline.
 pub(crate) async fn try_once(
     cluster: &Cluster,
     method: &str,
@@ -67,7 +69,11 @@ pub(crate) async fn try_once(
     body: &Value,
 ) -> Result<Value, Error> {
     let broker = cluster.any_broker();
-    let answer = call(broker, method, path, body).await;
+    let mut answer = call(broker, method, path, body).await;
+    while matches!(&answer, Err(Error::Status(409, text)) if text.contains(HANDED_OVER)) {
+        back_off().await;
+        answer = call(broker, method, path, body).await;
+    }
     if method != "GET" {
         let outcome = answer
             .as_ref()
