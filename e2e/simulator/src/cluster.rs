@@ -1,6 +1,8 @@
 //! The brokers of one cluster.
 
 mod broker;
+mod health;
+pub(crate) mod leftovers;
 
 use std::cell::RefCell;
 use std::io;
@@ -24,18 +26,6 @@ pub(crate) const AMQP_PORT: u16 = 5672;
 pub(crate) const MQTT_PORT: u16 = 1883;
 pub(crate) const ADMIN_PORT: u16 = 9644;
 const PEER_PORT: u16 = 9093;
-
-/// The lists of `/v1/health` that a whole cluster leaves empty.
-const PROBLEMS: [&str; 8] = [
-    "offline",
-    "under_min_isr",
-    "under_replicated",
-    "queues_unavailable",
-    "queues_degraded",
-    "queues_not_fed",
-    "disks_full",
-    "brokers_unanswered",
-];
 
 pub(crate) struct Cluster {
     pub(crate) brokers: Vec<Rc<Broker>>,
@@ -119,21 +109,7 @@ impl Cluster {
 
     async fn check_whole(&self) -> Result<(), String> {
         for broker in &self.brokers {
-            let get = async |path: &str| {
-                let answer = admin::call(broker, "GET", path, &Value::Null).await;
-                answer.map_err(|error| format!("{} answers {path} with {error}", broker.host.name))
-            };
-            get("/readyz").await?;
-            let health = get("/v1/health").await?;
-            if let Some(list) = PROBLEMS
-                .iter()
-                .find(|list| health[list]["count"].as_u64() > Some(0))
-            {
-                return Err(format!(
-                    "{} reports {list}: {}",
-                    broker.host.name, health[list]
-                ));
-            }
+            broker.check_health().await?;
         }
         Ok(())
     }

@@ -58,7 +58,11 @@ fn main() -> anyhow::Result<ExitCode> {
             print!("{}", report.timeline);
             report.violation.is_none()
         }
-        Command::Shrink(choice) => shrink::run(&runner, choice.scenario()?).map(|()| true)?,
+        Command::Shrink(choice) => {
+            let path = shrink::run(&runner, choice.scenario()?)?;
+            println!("{}.{{json,log}}", path.display());
+            true
+        }
         Command::Show(choice) => {
             println!("{}", serde_json::to_string_pretty(&choice.scenario()?)?);
             true

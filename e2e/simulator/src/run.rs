@@ -15,7 +15,7 @@ use simulated_os::{random, task, time, trace};
 
 use crate::check::{self, Counts, Violation};
 use crate::client::admin;
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, leftovers};
 use crate::scenario::Scenario;
 use crate::world::{Phase, World};
 use crate::{coverage, fault, upgrade, workload};
@@ -85,7 +85,7 @@ impl Runner {
                 scenario.brokers, scenario.workloads
             ),
         );
-        task::run(seed, async move {
+        task::run(seed ^ scenario.schedule.rotate_right(16), async move {
             let first_binary = self.upgrade_from.as_ref().unwrap_or(&self.binary);
             let cluster = start_cluster(&scenario, first_binary, &directory);
             let story = task::spawn(play(scenario, Rc::clone(&cluster), self.binary, directory));
@@ -125,6 +125,8 @@ fn start_cluster(scenario: &Scenario, binary: &Path, directory: &Path) -> Rc<Clu
     .expect("the folders can be made");
     for broker in &cluster.brokers {
         broker.host.preempts_one_in.set(scenario.preempts_one_in);
+        let processors = if scenario.has_one_processor { 1 } else { 2 };
+        broker.host.processors.set(processors);
     }
     cluster
 }
@@ -157,6 +159,7 @@ async fn play(scenario: Scenario, cluster: Rc<Cluster>, binary: PathBuf, directo
         }
         check::count(format!("workload: {name}"));
     }
+    leftovers::await_none(&world.cluster, &world.scenario).await;
 }
 
 async fn await_whole(cluster: &Cluster, rule: &'static str) {

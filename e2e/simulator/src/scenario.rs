@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fs;
+use std::time::Duration;
 
 use anyhow::Context as _;
 use fastrand::Rng;
@@ -61,12 +62,18 @@ const BOUNDS: Bounds = &[
 pub(crate) struct Scenario {
     /// Decides all chance during the run.
     pub(crate) seed: u64,
+    /// Another value gives the same workloads another order of events.
+    #[serde(default)]
+    pub(crate) schedule: u64,
     pub(crate) brokers: usize,
     pub(crate) settings: Settings,
     /// Each topic has `flush.messages=1`, so several brokers may lose power at once.
     pub(crate) syncs_each_batch: bool,
     /// A thread loses the processor at one in so many system calls.
     pub(crate) preempts_one_in: u64,
+    /// Otherwise each broker has two.
+    #[serde(default)]
+    pub(crate) has_one_processor: bool,
     pub(crate) workloads: Vec<String>,
     /// No fault begins later.
     pub(crate) load_ms: u64,
@@ -132,10 +139,12 @@ impl Scenario {
         let faults = fault::draw(fault_rng, load_ms, has_store(&settings), &only.faults);
         Self {
             seed,
+            schedule: 0,
             brokers,
             settings,
             syncs_each_batch,
             preempts_one_in,
+            has_one_processor: rng.bool(),
             workloads,
             load_ms,
             faults,
@@ -144,6 +153,12 @@ impl Scenario {
 
     pub(crate) fn has_store(&self) -> bool {
         has_store(&self.settings)
+    }
+
+    /// The value of a key in milliseconds.
+    pub(crate) fn duration(&self, key: &str, default_ms: u64) -> Duration {
+        let set = self.settings.get(key).and_then(|ms| ms.parse().ok());
+        Duration::from_millis(set.unwrap_or(default_ms))
     }
 
     /// The settings that a smaller scenario may leave out.

@@ -1,67 +1,71 @@
 //! Takes parts out of a failing scenario while it still breaks the same rule.
 
+use std::ops::Range;
+use std::path::PathBuf;
+use std::thread;
+
 use anyhow::Context as _;
 
-use crate::run::{Report, Runner};
+use crate::run::Runner;
 use crate::scenario::Scenario;
 use crate::search;
 
-/// Each change gives another schedule, so a smaller scenario gets several seeds to fail.
+/// Each change gives another order of events, so a smaller scenario gets several schedules to fail. They run at once.
 const TRIES: u64 = 2;
 /// The load goes on for this long after the beginning of the last fault.
 const TAIL_MS: u64 = 6_000;
 
-struct Shrinker<'a> {
-    runner: &'a Runner,
-    name: String,
+struct Shrinker<F> {
     scenario: Scenario,
-    report: Report,
+    /// Whether a scenario breaks the rule.
+    fails: F,
 }
 
-pub(crate) fn run(runner: &Runner, scenario: Scenario) -> anyhow::Result<()> {
-    let report = runner.run(&scenario)?;
-    report.violation.as_ref().context("the scenario passes")?;
-    let name = format!("{}-shrunk", scenario.seed);
-    let mut shrinker = Shrinker {
-        runner,
-        name,
-        scenario,
-        report,
+/// Returns the path of the saved scenario and its timeline, without their extensions.
+pub(crate) fn run(runner: &Runner, scenario: Scenario) -> anyhow::Result<PathBuf> {
+    let broken_rule = |scenario: &Scenario| {
+        let violation = runner.run(scenario)?.violation;
+        anyhow::Ok(violation.map(|violation| violation.rule))
     };
-    shrinker.thin_out(
-        |of| of.workloads.len(),
-        |of, range| drop(of.workloads.drain(range)),
-    )?;
-    shrinker.thin_out(
-        |of| of.faults.len(),
-        |of, range| drop(of.faults.drain(range)),
-    )?;
-    shrinker.attempt(|of| {
-        of.load_ms = of
-            .load_ms
-            .min(of.faults.last().map_or(0, |last| last.at_ms) + TAIL_MS)
-    })?;
-    shrinker.attempt(|of| of.brokers = 3)?;
-    shrinker.attempt(|of| of.preempts_one_in = u64::MAX)?;
-    shrinker.thin_out(
-        |of| of.optional_settings().len(),
-        |of, range| {
-            of.optional_settings()[range]
-                .iter()
-                .for_each(|key| drop(of.settings.remove(key)))
-        },
-    )?;
-    let path = search::save(&shrinker.name, &shrinker.scenario, &shrinker.report)?;
-    println!("{}.{{json,log}}", path.display());
-    Ok(())
+    let rule = broken_rule(&scenario)?.context("the scenario passes")?;
+    let fails = |smaller: &Scenario| Ok(broken_rule(smaller)?.as_ref() == Some(&rule));
+    let shrunk = Shrinker { scenario, fails }.shrink()?;
+    let name = format!("{}-shrunk", shrunk.seed);
+    search::save(&name, &shrunk, &runner.run(&shrunk)?)
 }
 
-impl Shrinker<'_> {
+impl<F: Fn(&Scenario) -> anyhow::Result<bool> + Sync> Shrinker<F> {
+    fn shrink(mut self) -> anyhow::Result<Scenario> {
+        self.thin_out(
+            |scenario| scenario.workloads.len(),
+            |scenario, range| drop(scenario.workloads.drain(range)),
+        )?;
+        self.thin_out(
+            |scenario| scenario.faults.len(),
+            |scenario, range| drop(scenario.faults.drain(range)),
+        )?;
+        self.attempt(|scenario| {
+            let last_ms = scenario.faults.last().map_or(0, |last| last.at_ms);
+            scenario.load_ms = scenario.load_ms.min(last_ms + TAIL_MS);
+        })?;
+        self.attempt(|scenario| scenario.brokers = 3)?;
+        self.attempt(|scenario| scenario.preempts_one_in = u64::MAX)?;
+        self.thin_out(
+            |scenario| scenario.optional_settings().len(),
+            |scenario, range| {
+                for key in &scenario.optional_settings()[range] {
+                    scenario.settings.remove(key);
+                }
+            },
+        )?;
+        Ok(self.scenario)
+    }
+
     /// Removes all items, then halves, and so on down to single ones.
     fn thin_out(
         &mut self,
         len: fn(&Scenario) -> usize,
-        remove: fn(&mut Scenario, std::ops::Range<usize>),
+        remove: fn(&mut Scenario, Range<usize>),
     ) -> anyhow::Result<()> {
         let mut step = len(&self.scenario);
         while step > 0 {
@@ -71,6 +75,7 @@ impl Shrinker<'_> {
                 self.attempt(|scenario| remove(scenario, start..end))?;
                 end = start;
             }
+            step = step.min(len(&self.scenario));
             step = if step == 1 { 0 } else { step.div_ceil(2) };
         }
         Ok(())
@@ -79,27 +84,58 @@ impl Shrinker<'_> {
     fn attempt(&mut self, change: impl FnOnce(&mut Scenario)) -> anyhow::Result<()> {
         let mut smaller = self.scenario.clone();
         change(&mut smaller);
-        let rule = |report: &Report| {
-            report
-                .violation
-                .as_ref()
-                .map(|violation| violation.rule.clone())
-        };
-        for _ in 0..TRIES {
-            let report = self.runner.run(&smaller)?;
-            if rule(&report) == rule(&self.report) {
-                println!(
-                    "still fails with {} faults, {} settings and {:?}",
-                    smaller.faults.len(),
-                    smaller.settings.len(),
-                    smaller.workloads
-                );
-                search::save(&self.name, &smaller, &report)?;
-                (self.scenario, self.report) = (smaller, report);
-                break;
-            }
-            smaller.seed += 1;
+        let tries = Vec::from_iter((0..TRIES).map(|number| Scenario {
+            schedule: smaller.schedule + number,
+            ..smaller.clone()
+        }));
+        let failures = thread::scope(|scope| {
+            let runs = Vec::from_iter(tries.iter().map(|run| scope.spawn(|| (self.fails)(run))));
+            let ends = runs
+                .into_iter()
+                .map(|run| run.join().expect("no run panics"));
+            ends.collect::<anyhow::Result<Vec<bool>>>()
+        })?;
+        if let Some((failing, _)) = tries.into_iter().zip(failures).find(|(_, fails)| *fails) {
+            println!(
+                "still fails with {} faults, {} settings and {:?}",
+                failing.faults.len(),
+                failing.settings.len(),
+                failing.workloads
+            );
+            self.scenario = failing;
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::scenario::Only;
+
+    #[test]
+    fn only_the_parts_that_a_failure_needs_stay() {
+        let workloads = ["queues", "records", "mqtt"].map(str::to_owned).into();
+        let only = Only {
+            workloads,
+            faults: Vec::new(),
+        };
+        let scenario = Scenario::draw(1, &only);
+        let needed_ms = [1, 4].map(|index| scenario.faults[index].at_ms);
+        let needed_key = scenario.optional_settings().remove(3);
+        let fails = |smaller: &Scenario| {
+            let has_fault = |at_ms| smaller.faults.iter().any(|fault| fault.at_ms == at_ms);
+            Ok(smaller.workloads.iter().any(|name| name == "records")
+                && needed_ms.into_iter().all(has_fault)
+                && smaller.settings.contains_key(&needed_key))
+        };
+        let shrunk = Shrinker { scenario, fails }.shrink().unwrap();
+        assert_eq!(shrunk.workloads, ["records"]);
+        assert_eq!(
+            Vec::from_iter(shrunk.faults.iter().map(|fault| fault.at_ms)),
+            needed_ms
+        );
+        assert_eq!(shrunk.optional_settings(), [needed_key]);
+        assert_eq!(shrunk.brokers, 3);
     }
 }

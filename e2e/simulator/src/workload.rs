@@ -6,6 +6,7 @@ mod compaction;
 mod delayed;
 mod fed_queues;
 mod groups;
+mod health;
 mod interruption;
 mod journal;
 mod ledgers;
@@ -50,6 +51,7 @@ pub(crate) const ALL: &[Workload] = &[
     streams::WORKLOAD,
     ledgers::WORKLOAD,
     fed_queues::WORKLOAD,
+    health::WORKLOAD,
     administration::WORKLOAD,
 ];
 

@@ -19,6 +19,8 @@ pub struct Host {
     pub clock_error_ms: Cell<i64>,
     /// A thread loses the processor for some milliseconds at one in so many system calls.
     pub preempts_one_in: Cell<u64>,
+    /// A process reads it at its start.
+    pub processors: Cell<u8>,
     /// The working directory of its processes. The disk is its folder `data`.
     pub(crate) directory: PathBuf,
     pub(crate) boot_id: Cell<u64>,
@@ -35,6 +37,7 @@ impl Host {
             disk: Disk::mount(directory.join("data"))?,
             clock_error_ms: Cell::new(0),
             preempts_one_in: Cell::new(u64::MAX),
+            processors: Cell::new(2),
             directory,
             boot_id: Cell::new(random::below(u64::MAX)),
             processes: RefCell::default(),

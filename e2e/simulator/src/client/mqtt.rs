@@ -7,14 +7,16 @@ use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
 
 use mqtt_wire::{Ack, AckKind, Packet, Publish, Qos, Version};
+use serde_json::{Value, json};
 use simulated_os::random;
 
 pub(crate) use self::connection::Closed;
 use self::connection::Connection;
-use self::packet::Incoming;
-pub(crate) use self::packet::{Login, PASSWORD, USER, Will};
+use self::packet::{Incoming, USER};
+pub(crate) use self::packet::{Login, PASSWORD, Will};
 use crate::check;
-use crate::cluster::Broker;
+use crate::client::admin;
+use crate::cluster::{Broker, Cluster};
 
 const SUBSCRIBE_ID: u16 = u16::MAX;
 
@@ -41,10 +43,20 @@ pub(crate) enum Event {
     Subscribed,
 }
 
+pub(crate) async fn create_user(cluster: &Cluster) {
+    let user = json!({"password": PASSWORD, "grants": {"permissions": all_permissions()}});
+    admin::insist(cluster, "PUT", &format!("/v1/users/{USER}"), &user).await;
+}
+
+pub(crate) fn all_permissions() -> Value {
+    json!({"/": {"configure": ".*", "write": ".*", "read": ".*"}})
+}
+
 impl Login {
     pub(crate) fn draw(id: &str, is_persistent: bool) -> Self {
         Self {
             id: id.to_owned(),
+            user: USER.to_owned(),
             version: *random::pick(&[Version::V311, Version::V5]),
             is_persistent,
             keep_alive_s: *random::pick(&[2, 10]),
@@ -112,14 +124,23 @@ impl Device {
         }
     }
 
+    pub(crate) async fn begin_subscription(
+        &mut self,
+        filter: &str,
+        qos: Qos,
+    ) -> Result<(), Closed> {
+        let request = packet::subscribe(self.login.version, SUBSCRIBE_ID, filter, qos);
+        self.connection.as_mut().ok_or(Closed)?.send(&request).await;
+        Ok(())
+    }
+
     /// Waits for the SUBACK, and returns the messages that came before it.
     pub(crate) async fn subscribe(
         &mut self,
         filter: &str,
         qos: Qos,
     ) -> Result<Vec<Publish>, Closed> {
-        let request = packet::subscribe(self.login.version, SUBSCRIBE_ID, filter, qos);
-        self.connection.as_mut().ok_or(Closed)?.send(&request).await;
+        self.begin_subscription(filter, qos).await?;
         let mut messages = Vec::new();
         loop {
             match self.next(Duration::MAX).await? {

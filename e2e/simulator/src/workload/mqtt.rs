@@ -10,13 +10,12 @@ use std::rc::Rc;
 
 use futures::future::{join_all, join3};
 use mqtt_wire::{Publish, Qos};
-use serde_json::json;
 use simulated_os::{random, trace};
 
 use self::flow::Flow;
 use super::Workload;
-use crate::client::mqtt::{Device, PASSWORD, USER};
-use crate::client::{admin, back_off};
+use crate::client::back_off;
+use crate::client::mqtt::{Device, create_user};
 use crate::cluster::Broker;
 use crate::world::World;
 
@@ -46,9 +45,7 @@ pub(super) const WORKLOAD: Workload = Workload {
 };
 
 async fn run(world: Rc<World>) {
-    let all = json!({"configure": ".*", "write": ".*", "read": ".*"});
-    let user = json!({"password": PASSWORD, "grants": {"permissions": {"/": all}}});
-    admin::insist(&world.cluster, "PUT", &format!("/v1/users/{USER}"), &user).await;
+    create_user(&world.cluster).await;
     let flows = (0..random::within(1..=2)).map(|number| run_flow(&world, number));
     join3(join_all(flows), wills::run(&world), retained::run(&world)).await;
 }

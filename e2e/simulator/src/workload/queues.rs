@@ -118,7 +118,7 @@ impl Queue {
             world: Rc::clone(world),
             shape,
             home,
-            history: RefCell::new(History::new(cluster)),
+            history: RefCell::new(History::new(world)),
         }
     }
 

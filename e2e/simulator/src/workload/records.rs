@@ -3,9 +3,10 @@
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
+use std::time::Duration;
 
 use bytes::Bytes;
-use futures::future::{join, join_all};
+use futures::future::{join_all, join3};
 use kafka_wire::ErrorCode;
 use model::Offset;
 use model::batch::{Builder, Record};
@@ -25,6 +26,7 @@ pub(super) const WORKLOAD: Workload = Workload {
     expects: &[
         "records: acknowledged",
         "records: read",
+        "records: read from each follower",
         "records: deleted by retention",
     ],
     excuses: &[],
@@ -32,6 +34,7 @@ pub(super) const WORKLOAD: Workload = Workload {
 };
 
 pub(super) const RETENTION_BYTES: usize = 8_000;
+const FOLLOWER_WAIT: Duration = Duration::from_secs(60);
 
 /// The knowledge of the clients about one partition.
 pub(super) struct History {
@@ -54,8 +57,10 @@ async fn run(world: Rc<World>) {
     join_all(partitions.into_iter().map(|partition| async {
         let history = RefCell::new(History::new(partition, has_retention));
         let producers = (0..random::within(1..=2)).map(|number| produce(&world, &history, number));
-        join(join_all(producers), consume(&world, &history)).await;
+        let nearby = consume_nearby(&world, &history);
+        join3(join_all(producers), consume(&world, &history), nearby).await;
         world.await_phase(Phase::Reading).await;
+        await_followers(&world, &history).await;
         read_each_replica(&world, &history).await;
     }))
     .await;
@@ -142,6 +147,55 @@ pub(super) async fn consume(world: &World, history: &RefCell<History>) {
             Err(_) => {}
         }
         back_off().await;
+    }
+}
+
+/// Reads from any broker, which may be a follower, also one that is out of sync.
+async fn consume_nearby(world: &World, history: &RefCell<History>) {
+    let partition = history.borrow().partition.clone();
+    let (mut client, mut next) = (Client::new(&world.cluster, "consumer"), 0);
+    while world.is_loading() {
+        let broker = world.cluster.any_broker().id;
+        match client.fetch_nearby(broker, &partition, next).await {
+            Ok(fetched) => {
+                history
+                    .borrow_mut()
+                    .learn_read(next, &fetched.records, broker);
+                next = fetched.next;
+            }
+            Err(Error::Code(ErrorCode::OffsetOutOfRange)) => {
+                next = next.max(client.offsets(&partition, Uncommitted).await.start);
+            }
+            Err(_) => {}
+        }
+        time::sleep(random::millis(0..=1_500)).await;
+    }
+}
+
+/// Without a further write, each replica must learn that the last record is committed.
+async fn await_followers(world: &World, history: &RefCell<History>) {
+    let partition = history.borrow().partition.clone();
+    let Some(last) = history.borrow().values.keys().next_back().copied() else {
+        return;
+    };
+    let mut client = Client::new(&world.cluster, "reader");
+    let deadline = time::now() + FOLLOWER_WAIT;
+    loop {
+        let mut lacking = None;
+        for broker in topic::replicas(&world.cluster, &partition).await {
+            let fetched = client.fetch_nearby(broker, &partition, last).await;
+            if !fetched.is_ok_and(|fetched| fetched.next > last) {
+                lacking = Some(broker);
+            }
+        }
+        match lacking {
+            None => return check::count("records: read from each follower"),
+            Some(broker) if time::now() > deadline => {
+                let detail = format_args!("broker {broker} does not serve {last} of {partition}");
+                return check::fail("a follower serves each committed record", detail);
+            }
+            Some(_) => back_off().await,
+        }
     }
 }
 

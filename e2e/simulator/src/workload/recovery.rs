@@ -8,8 +8,8 @@ use futures::future::join_all;
 use serde_json::json;
 use simulated_os::{random, time, trace};
 
-use super::Workload;
 use super::records::{self, History};
+use super::{Workload, health};
 use crate::check;
 use crate::client::kafka::topic;
 use crate::client::{admin, back_off};
@@ -33,6 +33,7 @@ async fn run(world: Rc<World>) {
     // No other disk is lost, so each partition keeps a replica that is in sync.
     let only_loss = cluster.loss.lock().await;
     let partitions = topic::create(&world, "recovered", 3, &[]).await.into_iter();
+    let probed = health::create(&world).await;
     let histories: Vec<_> = partitions
         .map(|partition| RefCell::new(History::new(partition, false)))
         .collect();
@@ -55,8 +56,7 @@ async fn run(world: Rc<World>) {
     let is_lost = |broker: &&Rc<Broker>| broker.id < 3 && broker.id != spared;
     let (lost, kept): (Vec<_>, Vec<_>) = cluster.brokers.iter().partition(is_lost);
     let permits: Vec<_> = lost.iter().map(|broker| broker.permit_exits()).collect();
-    let holds: Vec<_> = lost.iter().map(|broker| broker.keep_down()).collect();
-    for broker in lost {
+    for broker in &lost {
         trace::note(
             "recovery",
             format_args!("{} loses its disk", broker.host.name),
@@ -68,6 +68,11 @@ async fn run(world: Rc<World>) {
             .replace(None)
             .expect("the disk can be written");
     }
+    // The empty brokers run until the administrator notices the outage.
+    let unnoticed = random::millis(0..=*random::pick(&[0, 60_000, 60_000]));
+    time::timeout(unnoticed, health::watch(&world, &probed)).await;
+    let holds: Vec<_> = lost.iter().map(|broker| broker.keep_down()).collect();
+    lost.iter().for_each(|broker| broker.kill());
     force(cluster, &kept).await;
     drop(holds);
     cluster.await_whole().await;

@@ -1,17 +1,21 @@
 //! Users who lose a right while they are logged in to every broker.
 
+mod devices;
+
 use std::cell::Cell;
+use std::fmt;
 use std::rc::Rc;
 use std::time::Duration;
 
-use futures::future::{join, join_all};
+use futures::future::{join_all, join3, select};
 use kafka_wire::messages::{metadata, sasl_authenticate, sasl_handshake};
 use serde_json::{Value, json};
-use simulated_os::{random, time, trace};
+use simulated_os::{random, time};
 
 use super::Workload;
-use crate::check::{self, Excuse, ensure};
+use crate::check::{self, Excuse};
 use crate::client::kafka::{Client, Error, topic};
+use crate::client::mqtt::{self, PASSWORD};
 use crate::client::{admin, back_off};
 use crate::cluster::SASL_PORT;
 use crate::world::{Phase, World};
@@ -28,56 +32,89 @@ pub(super) const WORKLOAD: Workload = Workload {
         ("super.users", "User:ANONYMOUS;User:amqp;User:device"),
     ],
     bounds: &[],
-    expects: &["rights: allowed", "rights: denied"],
+    expects: &["rights: allowed", "rights: denied", "rights: delivered"],
     excuses: &[LATE],
     run: |world| Box::pin(run(world)),
 };
 
 const LATE: Excuse = Excuse {
-    name: "a request passes just after a revocation",
+    name: "a request passes just after a repeated revocation",
     page: "authorization.md",
     words: "No request passes later than 2 seconds after a revocation",
 };
 const LATE_MAX: Duration = Duration::from_secs(2);
 const TOPIC: &str = "guarded";
-const PASSWORD: &str = "a password";
 
 struct User {
     name: String,
+    revocation: Revocation,
     /// When the administrator got the answer.
     revoked_at: Cell<Option<Duration>>,
+    /// An earlier try may have made the change, and the answer to a repeat waits for no broker.
+    is_repeated: Cell<bool>,
     is_done: Cell<bool>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Revocation {
+    DeletedAcl,
+    DenyingAcl,
+    DeletedPermission,
+    DeletedUser,
 }
 
 async fn run(world: Rc<World>) {
     topic::create(&world, TOPIC, 1, &[]).await;
+    mqtt::create_user(&world.cluster).await;
+    select(
+        Box::pin(revoke_all(&world)),
+        Box::pin(devices::publish(&world)),
+    )
+    .await;
+}
+
+async fn revoke_all(world: &World) {
+    use Revocation::{DeletedAcl, DeletedPermission, DeletedUser, DenyingAcl};
     let mut revoked = Vec::new();
     for number in (0..).take_while(|_| world.is_loading()) {
         let user = User {
             name: format!("user-{number}"),
+            revocation: *random::pick(&[
+                DeletedAcl,
+                DenyingAcl,
+                DeletedPermission,
+                DeletedUser,
+                DeletedUser,
+            ]),
             revoked_at: Cell::default(),
+            is_repeated: Cell::default(),
             is_done: Cell::default(),
         };
+        let grants = json!({"acls": [acl(false)], "permissions": mqtt::all_permissions()});
+        let grant = json!({"password": PASSWORD, "grants": grants});
         // An unanswered grant could arrive after the revocation, so its user is not used.
-        let grant = json!({"password": PASSWORD, "grants": {"acls": [acl(false)]}});
         if admin::try_once(&world.cluster, "PUT", &user.path(), &grant)
             .await
             .is_ok()
         {
-            let probes = world
-                .cluster
-                .brokers
-                .iter()
-                .map(|broker| probe(&world, &user, broker.id));
-            join(revoke(&world, &user), join_all(probes)).await;
-            revoked.push(user);
+            let loses_acl = user.revocation != DeletedPermission;
+            let loses_permission = matches!(user.revocation, DeletedPermission | DeletedUser);
+            let brokers = || world.cluster.brokers.iter();
+            let probes = brokers()
+                .filter(|_| loses_acl)
+                .map(|broker| probe(world, &user, broker.id));
+            let devices = brokers()
+                .filter(|_| loses_permission)
+                .map(|broker| devices::subscribe(&user, broker));
+            join3(revoke(world, &user), join_all(probes), join_all(devices)).await;
+            revoked.extend(loses_acl.then_some(user));
         }
         back_off().await;
     }
     world.await_phase(Phase::Reading).await;
     for user in &revoked {
         for broker in &world.cluster.brokers {
-            let mut client = secured_client(&world);
+            let mut client = secured_client(world);
             if log_in(&mut client, user, broker.id).await.is_ok() {
                 try_right(&mut client, user, broker.id).await.ok();
             }
@@ -89,12 +126,20 @@ async fn revoke(world: &World, user: &User) {
     time::sleep(random::millis(0..=3_000)).await;
     let binding =
         |is_deny| json!([{"principal": format!("User:{}", user.name), "acl": acl(is_deny)}]);
-    let (method, path, body) = match random::below(3) {
-        0 => ("DELETE", "/v1/acls".to_owned(), binding(false)),
-        1 => ("POST", "/v1/acls".to_owned(), binding(true)),
-        _ => ("DELETE", user.path(), Value::Null),
+    let (method, path, body) = match user.revocation {
+        Revocation::DeletedAcl => ("DELETE", "/v1/acls".to_owned(), binding(false)),
+        Revocation::DenyingAcl => ("POST", "/v1/acls".to_owned(), binding(true)),
+        Revocation::DeletedPermission => {
+            ("PATCH", user.path(), json!({"permissions": {"/": null}}))
+        }
+        Revocation::DeletedUser => ("DELETE", user.path(), Value::Null),
     };
-    match admin::ask(&world.cluster, method, &path, &body).await {
+    let mut answer = admin::try_once(&world.cluster, method, &path, &body).await;
+    if let Err(admin::Error::Unanswered | admin::Error::Status(500.., _)) = answer {
+        user.is_repeated.set(true);
+        answer = admin::ask(&world.cluster, method, &path, &body).await;
+    }
+    match answer {
         // An earlier try has deleted the user.
         Ok(_) | Err(admin::Error::Status(404, _)) => user.revoked_at.set(Some(time::now())),
         Err(error) => check::fail(
@@ -129,30 +174,13 @@ async fn try_right(client: &mut Client, user: &User, broker: i32) -> Result<(), 
         allow_auto_topic_creation: false,
         ..Default::default()
     };
-    let since_revocation = user.revoked_at.get().map(|at| time::now() - at);
+    let sent_at = time::now();
     let answer = client.call(broker, 12, &request).await?;
-    match (
-        answer.topics.iter().any(|topic| topic.error_code == 0),
-        since_revocation,
-    ) {
-        (false, _) => check::count("rights: denied"),
-        (true, None) => check::count("rights: allowed"),
-        (true, Some(since)) => {
-            trace::note(
-                "rights",
-                format_args!(
-                    "broker {broker} lets {} pass {since:?} after the revocation",
-                    user.name
-                ),
-            );
-            ensure!(
-                since <= LATE_MAX,
-                "nothing passes 2 s after a revocation",
-                "{} at broker {broker}",
-                user.name
-            );
-            check::excuse(&LATE);
-        }
+    if answer.topics.iter().any(|topic| topic.error_code == 0) {
+        check::count("rights: allowed");
+        user.judge(sent_at, format_args!("a request to broker {broker}"));
+    } else {
+        check::count("rights: denied");
     }
     Ok(())
 }
@@ -179,6 +207,20 @@ fn acl(is_deny: bool) -> Value {
 }
 
 impl User {
+    /// A broker has let the user's request pass, or has delivered a message to the user.
+    fn judge(&self, sent_at: Duration, passed: fmt::Arguments<'_>) {
+        let Some(since) = self.revoked_at.get().and_then(|at| sent_at.checked_sub(at)) else {
+            return;
+        };
+        match self.is_repeated.get() && since <= LATE_MAX {
+            true => check::excuse(&LATE),
+            false => check::fail(
+                "nothing passes after a revocation",
+                format_args!("{passed} was sent {since:?} after that of {}", self.name),
+            ),
+        }
+    }
+
     fn path(&self) -> String {
         format!("/v1/users/{}", self.name)
     }

@@ -1,4 +1,4 @@
-//! The facts that a process learns about its machine. Each host has two processors and 4 GiB, whatever the real machine has.
+//! The facts that a process learns about its machine. Each host has 4 GiB, whatever the real machine has.
 
 use std::path::Path;
 
@@ -18,7 +18,8 @@ pub(super) fn random(process: &Process, address: u64, len: u64) -> Outcome {
 }
 
 pub(super) fn processors(process: &Process, mask: u64) -> Outcome {
-    process.memory.write_at(mask, &0b11_u64.to_ne_bytes())?;
+    let bits = (1_u64 << process.host.processors.get()) - 1;
+    process.memory.write_at(mask, &bits.to_ne_bytes())?;
     Ok(Answer::Value(8))
 }
 

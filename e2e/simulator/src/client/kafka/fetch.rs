@@ -9,7 +9,7 @@ use kafka_wire::messages::{fetch, list_offsets};
 use model::batch::{Batch, Header, Record};
 use simulated_os::random;
 
-use super::{Client, Error, Partition};
+use super::{Client, Error, Leader, Partition};
 use crate::check::{self, ensure};
 use crate::client::back_off;
 
@@ -39,6 +39,36 @@ impl Client {
         isolation: Isolation,
     ) -> Result<Fetched, Error> {
         let leader = self.leader(partition).await;
+        let version = random::within(4..=12) as i16;
+        self.fetch_at(leader, version, partition, (offset, isolation))
+            .await
+    }
+
+    /// One try at any replica, as after the leader has named it for the client's rack.
+    pub(crate) async fn fetch_nearby(
+        &mut self,
+        broker: i32,
+        partition: &Partition,
+        offset: i64,
+    ) -> Result<Fetched, Error> {
+        let epoch = self.leader(partition).await.epoch;
+        let (replica, version) = (Leader { broker, epoch }, random::within(11..=12) as i16);
+        self.fetch_at(
+            replica,
+            version,
+            partition,
+            (offset, Isolation::Uncommitted),
+        )
+        .await
+    }
+
+    async fn fetch_at(
+        &mut self,
+        leader: Leader,
+        version: i16,
+        partition: &Partition,
+        (offset, isolation): (i64, Isolation),
+    ) -> Result<Fetched, Error> {
         let wanted = fetch::FetchPartition {
             partition: partition.index,
             current_leader_epoch: leader.epoch,
@@ -57,9 +87,7 @@ impl Client {
             }],
             ..Default::default()
         };
-        let answer = self
-            .call(leader.broker, random::within(4..=12) as i16, &request)
-            .await;
+        let answer = self.call(leader.broker, version, &request).await;
         let data = answer.and_then(|mut answer| {
             Error::of(answer.error_code)?;
             let data = answer.responses.remove(0).partitions.remove(0);

@@ -26,6 +26,8 @@ const DAY_S: u32 = 86_400;
 #[derive(Clone, Debug)]
 pub(crate) struct Login {
     pub(crate) id: String,
+    /// Each has [`PASSWORD`].
+    pub(crate) user: String,
     pub(crate) version: Version,
     pub(crate) is_persistent: bool,
     pub(crate) keep_alive_s: u16,
@@ -73,7 +75,7 @@ impl Login {
             put_text(&mut body, &will.topic);
             put_text(&mut body, &will.payload);
         }
-        put_text(&mut body, USER);
+        put_text(&mut body, &self.user);
         put_text(&mut body, PASSWORD);
         frame(CONNECT, &body)
     }

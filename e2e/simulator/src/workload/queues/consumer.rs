@@ -14,10 +14,11 @@ use super::history::{Delivery, Settlement, Subscription};
 use crate::check::{self, ensure};
 use crate::client::amqp::{self, Connection, Error, Event};
 use crate::client::back_off;
+use crate::world::World;
 
 const PROBE_INTERVAL: Duration = Duration::from_secs(1);
-/// From one probe to the answer of the next. It is below each value of `millrace.queue.consumer.grace.ms`.
-pub(super) const GAP_MAX: Duration = Duration::from_millis(1_700);
+/// A broker's silence may have begun this long before a probe got no answer.
+const GRACE_MARGIN: Duration = Duration::from_millis(300);
 
 pub(crate) struct Habits {
     /// `None` polls with `basic.get`.
@@ -52,6 +53,14 @@ pub(crate) async fn run(queue: &Queue) {
             time::sleep(random::millis(0..=8_000)).await;
         }
     }
+}
+
+/// The longest time from one probe to the answer of the next in which the queue keeps a consumer.
+pub(super) fn gap_max(world: &World) -> Duration {
+    let grace = world
+        .scenario
+        .duration("millrace.queue.consumer.grace.ms", 5_000);
+    grace - GRACE_MARGIN
 }
 
 /// Consumes for the life of one connection.
@@ -227,7 +236,7 @@ impl Consumer<'_> {
             Some(process) => process.status().is_none(),
             None => self.queue.home.is_none(),
         };
-        if time::now() - of.proven_until < GAP_MAX && has_same_home {
+        if time::now() - of.proven_until < gap_max(&self.queue.world) && has_same_home {
             of.proven_until = sent_at;
         }
         of.answered_until = sent_at;

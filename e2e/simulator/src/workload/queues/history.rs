@@ -11,7 +11,7 @@ use simulated_os::process::Process;
 use simulated_os::time;
 
 use crate::check;
-use crate::cluster::Cluster;
+use crate::world::World;
 
 pub(crate) struct History {
     /// By their numbers.
@@ -25,6 +25,7 @@ pub(crate) struct History {
     /// The process of each broker before the first message.
     pub(crate) first_processes: Vec<Option<Rc<Process>>>,
     numbers: BTreeMap<Bytes, usize>,
+    gap_max: Duration,
 }
 
 #[derive(Default)]
@@ -87,15 +88,21 @@ pub(crate) struct Hold<'a> {
 }
 
 impl History {
-    pub(crate) fn new(cluster: &Cluster) -> Self {
+    pub(crate) fn new(world: &World) -> Self {
         Self {
             messages: Vec::new(),
             subscriptions: Vec::new(),
             publishers: 0,
             discarded_keys: BTreeSet::new(),
             conversion: None,
-            first_processes: cluster.brokers.iter().map(|of| of.process()).collect(),
+            first_processes: world
+                .cluster
+                .brokers
+                .iter()
+                .map(|of| of.process())
+                .collect(),
             numbers: BTreeMap::new(),
+            gap_max: super::consumer::gap_max(world),
         }
     }
 
@@ -127,8 +134,7 @@ impl History {
         let (settlement, until) = delivery.settled?;
         let of = &self.subscriptions[delivery.subscription];
         let is_taken_back = (self.conversion.as_ref()).is_some_and(|conversion| {
-            of.began_at < conversion.end
-                && of.proven_until + super::consumer::GAP_MAX > conversion.start
+            of.began_at < conversion.end && of.proven_until + self.gap_max > conversion.start
         });
         (until <= of.proven_until && !is_taken_back).then_some(Hold {
             delivery,
