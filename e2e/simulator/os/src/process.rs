@@ -124,6 +124,10 @@ impl Process {
         Pause(Rc::clone(self))
     }
 
+    pub fn is_paused(&self) -> bool {
+        self.pauses.get() > 0
+    }
+
     pub fn status(&self) -> Option<ExitStatus> {
         self.status.get()
     }

@@ -67,6 +67,10 @@ impl Broker {
             .filter(|process| process.status().is_none())
     }
 
+    pub(crate) fn is_paused(&self) -> bool {
+        self.process().is_some_and(|process| process.is_paused())
+    }
+
     pub(crate) fn kill(&self) {
         self.process().inspect(|process| process.kill());
     }
