@@ -2,8 +2,10 @@
 
 mod administration;
 mod backup;
+mod clocks;
 mod compaction;
 mod delayed;
+mod deletions;
 mod fed_queues;
 mod groups;
 mod health;
@@ -17,6 +19,7 @@ mod queues;
 mod records;
 mod recovery;
 mod register;
+mod replays;
 mod rights;
 mod second_cluster;
 mod share_groups;
@@ -52,6 +55,8 @@ pub(crate) const ALL: &[Workload] = &[
     ledgers::WORKLOAD,
     fed_queues::WORKLOAD,
     health::WORKLOAD,
+    replays::WORKLOAD,
+    deletions::WORKLOAD,
     administration::WORKLOAD,
 ];
 

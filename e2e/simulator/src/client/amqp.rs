@@ -234,9 +234,10 @@ fn login() -> connection::StartOk {
 }
 
 fn closed(code: u16, text: &str) -> Error {
-    // A stream without a leader refuses a consumer with 406.
+    // These get 406 too: a consumer of a stream without a leader, and a deletion whose condition does not hold.
+    let states = ["does not have a running leader", "not empty", "in use"];
     ensure!(
-        !CLIENT_ERRORS.contains(&code) || text.ends_with("does not have a running leader"),
+        !CLIENT_ERRORS.contains(&code) || states.iter().any(|state| text.ends_with(state)),
         "a valid request is accepted",
         "{code} {text}"
     );

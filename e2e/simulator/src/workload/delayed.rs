@@ -1,6 +1,5 @@
 //! Records with their own due time, and delay topics, from plain and transactional producers.
 
-mod clocks;
 mod deliveries;
 
 use std::pin::pin;
@@ -11,9 +10,9 @@ use model::batch::{DELIVER_AT, Record};
 use serde_json::json;
 use simulated_os::{random, time};
 
-use self::clocks::Clocks;
 use self::deliveries::Deliveries;
 use super::Workload;
+use super::clocks::Clocks;
 use super::journal::transactional::Application;
 use super::journal::{self, Journal, Write, numeric_header, settling};
 use crate::check::{self, Excuse, ensure};
@@ -23,8 +22,8 @@ use crate::world::{Phase, World};
 
 pub(super) const WORKLOAD: Workload = Workload {
     name: "delayed",
-    settings: &[],
-    bounds: &[("log.retention.check.interval.ms", &["300", "1000"])],
+    settings: &[("log.retention.check.interval.ms", "1000")],
+    bounds: &[("log.retention.check.interval.ms", &["300", "3000"])],
     expects: &[
         "delayed: released",
         "delayed: read from a delay topic",
@@ -54,7 +53,7 @@ struct Topic<'a> {
 }
 
 async fn run(world: Rc<World>) {
-    let (delay_ms, has_retention) = (*random::pick(&[0, 0, 0, 300, 3_000]), random::one_in(3));
+    let (delay_ms, has_retention) = (*random::pick(&[0, 0, 0, 300, 3_000]), random::one_in(2));
     let delay = delay_ms.to_string();
     let mut configs = vec![
         (DELAY, delay.as_str()),
@@ -92,14 +91,7 @@ async fn run(world: Rc<World>) {
         delay_ms,
         has_retention,
     };
-    let watch = join_all(
-        world
-            .cluster
-            .brokers
-            .iter()
-            .map(|broker| topic.clocks.watch(broker)),
-    );
-    select(watch, pin!(topic.run())).await;
+    select(pin!(topic.clocks.watch(&world.cluster)), pin!(topic.run())).await;
 }
 
 fn records(has_due_times: bool) -> impl Fn() -> Record {
@@ -153,7 +145,7 @@ impl Topic<'_> {
     }
 
     async fn change_delay(&self) {
-        if random::one_in(3) {
+        if random::one_in(2) {
             while self.world.is_loading() {
                 time::sleep(random::millis(0..=10_000)).await;
                 self.set_delay(self.delay_ms + random::pick(&[0, 500, 5_000]))

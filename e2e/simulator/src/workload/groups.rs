@@ -3,13 +3,17 @@
 mod members;
 mod offsets;
 mod owners;
+mod rewinds;
+mod staleness;
 
+use std::pin::pin;
 use std::rc::Rc;
 
-use futures::future::join;
+use futures::future::{join, join_all, join3, select};
 use simulated_os::{random, time};
 
 use self::offsets::Offsets;
+use self::staleness::Staleness;
 use super::Workload;
 use crate::check;
 use crate::client::kafka::fetch::Isolation::Uncommitted;
@@ -47,8 +51,16 @@ pub(super) const WORKLOAD: Workload = Workload {
         "groups: refused commit of a former owner",
         "groups: deletion",
         "groups: compacted offsets",
+        "groups: reset",
+        "groups: undone reset",
+        "groups: repeated reset",
+        "groups: member fenced by a reset",
     ],
-    excuses: &[members::DOWNGRADED, owners::NEW_PROTOCOL],
+    excuses: &[
+        members::DOWNGRADED,
+        owners::NEW_PROTOCOL,
+        staleness::FORMER_COORDINATOR,
+    ],
     run: |world| Box::pin(run(world)),
 };
 
@@ -56,15 +68,25 @@ const TOPIC: &str = "groups";
 
 async fn run(world: Rc<World>) {
     let partitions = topic::create(&world, TOPIC, random::within(1..=4) as i32, &[]).await;
-    let busy = Offsets::new("busy", &partitions);
-    let members = members::run(&world, &busy);
-    let ((), mut all) = join(members, write_idle_groups(&world, &partitions)).await;
-    all.push(busy);
+    let staleness = Rc::new(Staleness::new(&world));
+    let busy = Offsets::new("busy", &partitions, &staleness);
+    let helpers = join(staleness.watch(), read_at_each_broker(&world, &busy));
+    select(pin!(play(&world, &busy, &staleness)), pin!(helpers)).await;
+}
+
+async fn play(world: &World, busy: &Offsets, staleness: &Rc<Staleness>) {
+    let ((), idle, rewound) = join3(
+        members::run(world, busy),
+        write_idle_groups(world, &busy.partitions, staleness),
+        rewinds::run(world),
+    )
+    .await;
     world.await_phase(Phase::Reading).await;
     let rotation = Rotation::of(&world.cluster, OFFSETS_TOPIC).await;
     for turn in 0..TURNS {
         rotation.turn(turn).await;
-        for offsets in &all {
+        rewound.check().await;
+        for offsets in idle.iter().chain([busy]) {
             let mut group = Group::new(&world.cluster, &offsets.group);
             offsets.read_until_answered(&mut group).await;
         }
@@ -78,13 +100,35 @@ async fn run(world: Rc<World>) {
     }
 }
 
+/// As clients that have cached any broker as their coordinator.
+async fn read_at_each_broker(world: &World, offsets: &Offsets) {
+    let pause_ms_max = *random::pick(&[500, 3_000]);
+    join_all(world.cluster.brokers.iter().map(|broker| async move {
+        let mut group = Group::new(&world.cluster, &offsets.group);
+        while world.is_loading() {
+            group.assume_coordinator(broker.id);
+            let _ = offsets.read(&mut group).await;
+            time::sleep(random::millis(0..=pause_ms_max)).await;
+        }
+    }))
+    .await;
+}
+
 /// Most groups are left alone after their deletion, so that no later write hides a tombstone that a replica has missed.
-async fn write_idle_groups(world: &World, partitions: &[Partition]) -> Vec<Offsets> {
+async fn write_idle_groups(
+    world: &World,
+    partitions: &[Partition],
+    staleness: &Rc<Staleness>,
+) -> Vec<Offsets> {
     let mut all = Vec::new();
     while world.is_loading() {
         let is_new = all.len() < 4 || (all.len() < 30 && random::one_in(2));
         if is_new {
-            all.push(Offsets::new(&format!("idle-{}", all.len()), partitions));
+            all.push(Offsets::new(
+                &format!("idle-{}", all.len()),
+                partitions,
+                staleness,
+            ));
         }
         let offsets = &all[if is_new {
             all.len() - 1

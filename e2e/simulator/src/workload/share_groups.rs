@@ -1,6 +1,8 @@
 //! A share group whose members accept, release, reject and forget records, with dead letters, retries and order by key.
 
+mod cleaning;
 mod deletion;
+mod ends;
 mod ledger;
 mod letters;
 mod members;
@@ -10,12 +12,13 @@ use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 use std::time::Duration;
 
-use futures::future::{join, join_all, select};
+use futures::future::{join, join_all, join3, select};
 use model::Offset;
 use model::batch::Builder;
 use serde_json::json;
 use simulated_os::{random, time, trace};
 
+use self::cleaning::Cleaning;
 use self::ledger::Ledger;
 use self::shape::{Cleanup, Shape};
 use super::Workload;
@@ -65,9 +68,12 @@ pub(super) const WORKLOAD: Workload = Workload {
     ],
     excuses: &[
         ledger::EARLY_RETRY,
-        letters::UNFINISHED_AT_RETENTION,
+        ends::UNREAD,
+        ends::IN_FLIGHT,
+        ends::NO_POLICY,
+        ends::EXHAUSTED_DISK,
         letters::NO_COPY,
-        letters::FULL_DISK,
+        letters::TIGHT_DISK,
     ],
     run: |world| Box::pin(run(world)),
 };
@@ -82,8 +88,7 @@ struct Scene {
     shape: Shape,
     partitions: Vec<Partition>,
     ledgers: Vec<RefCell<Ledger>>,
-    /// The topic had no retention before this time.
-    retention_since: Cell<Option<Duration>>,
+    cleaning: Rc<Cleaning>,
     are_members_away: Cell<bool>,
     answered_fetches: Cell<u64>,
 }
@@ -92,17 +97,22 @@ async fn run(world: Rc<World>) {
     let shape = Shape::draw();
     trace::note("share-groups", format_args!("{shape:?}"));
     let partitions = shape.declare(&world).await;
-    let ledger = |of: &Partition| RefCell::new(Ledger::new(of, shape, &world.scenario));
+    let cleaning = Rc::new(Cleaning::new(shape.cleanup));
+    let ledger = |of: &Partition| RefCell::new(Ledger::new(of, shape, &cleaning));
     let scene = Scene {
         ledgers: partitions.iter().map(ledger).collect(),
         world: Rc::clone(&world),
         shape,
         partitions,
-        retention_since: Cell::default(),
+        cleaning,
         are_members_away: Cell::default(),
         answered_fetches: Cell::default(),
     };
-    let helpers = join(members::run(&scene), resolve_parked_keys(&scene));
+    let helpers = join3(
+        members::run(&scene),
+        resolve_parked_keys(&scene),
+        scene.cleaning.watch(&world.cluster),
+    );
     select(Box::pin(play(&scene)), Box::pin(helpers)).await;
 }
 
@@ -157,9 +167,7 @@ async fn produce(scene: &Scene, at: usize) {
             "a repeated batch is stored once",
             "{partition} answers {first} with {stored:?}"
         );
-        if scene.retention_since.get().is_none() {
-            ledger.borrow_mut().note_stored_before_retention();
-        }
+        ledger.borrow_mut().note_stored(first);
         time::sleep(random::millis(0..=pause_ms_max)).await;
     }
 }
@@ -172,8 +180,9 @@ async fn begin_retention(scene: &Scene) {
     let load_ms = scene.world.scenario.load_ms;
     time::sleep(random::millis(load_ms / 3..=load_ms)).await;
     scene.are_members_away.set(random::one_in(2));
-    scene.retention_since.set(Some(time::now()));
-    let configs = json!({"retention.ms": random::pick(&["1000", "5000"])});
+    let retention_ms = *random::pick(&[1_000, 5_000]);
+    scene.cleaning.begin_retention(retention_ms);
+    let configs = json!({"retention.ms": retention_ms.to_string()});
     let body = json!({"partitions": scene.partitions.len(), "configs": configs});
     let path = format!("/v1/topics/{TOPIC}");
     admin::insist(&scene.world.cluster, "PUT", &path, &body).await;

@@ -59,22 +59,31 @@ impl Group {
         }
     }
 
+    pub(crate) fn assume_coordinator(&mut self, broker: i32) {
+        self.coordinator = Some(broker);
+    }
+
     /// Waits until a broker names one. That broker may be out of date.
     pub(crate) async fn coordinator(&mut self) -> i32 {
-        let request = find_coordinator::Request {
-            key: self.id.clone(),
-            ..Default::default()
-        };
         loop {
             if let Some(broker) = self.coordinator {
                 return broker;
             }
             let asked = self.client.cluster.any_broker().id;
-            match self.client.call(asked, 3, &request).await {
-                Ok(found) if found.error_code == 0 => self.coordinator = Some(found.node_id),
-                _ => back_off().await,
+            self.coordinator = self.coordinator_known_to(asked).await;
+            if self.coordinator.is_none() {
+                back_off().await;
             }
         }
+    }
+
+    pub(crate) async fn coordinator_known_to(&mut self, asked: i32) -> Option<i32> {
+        let request = find_coordinator::Request {
+            key: self.id.clone(),
+            ..Default::default()
+        };
+        let found = self.client.call(asked, 3, &request).await.ok()?;
+        (found.error_code == 0).then_some(found.node_id)
     }
 
     /// One try. `code` finds the error code in the answer.

@@ -1,19 +1,19 @@
 //! The deliveries of each record of one partition, and the rules about deliveries.
 
+use std::rc::Rc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use simulated_os::{random, time};
 
+use super::cleaning::Cleaning;
 use super::shape::Shape;
 use crate::check::{self, Excuse, ensure};
 use crate::client::kafka::Partition;
 use crate::client::kafka::share::{Delivery, Verdict};
-use crate::fault::Kind;
-use crate::scenario::Scenario;
 
 pub(super) const EARLY_RETRY: Excuse = Excuse {
-    name: "an early retry in a scenario with a step of a clock",
+    name: "a retry is early by no more than a step of a clock that a broker has followed",
     page: "durability.md",
     words: "delays and consumer timeouts end early too",
 };
@@ -25,24 +25,25 @@ pub(super) struct Ledger {
     pub(super) partition: Partition,
     /// By offset.
     pub(super) entries: Vec<Entry>,
-    /// The records below it were stored before the topic had retention.
-    pub(super) end_before_retention: usize,
     shape: Shape,
-    has_clock_steps: bool,
+    cleaning: Rc<Cleaning>,
 }
 
 #[derive(Debug, Default)]
 pub(super) struct Entry {
     pub(super) key: Bytes,
     pub(super) value: Bytes,
+    /// The time of its timestamp.
+    pub(super) made: Duration,
+    pub(super) stored: Option<Duration>,
     pub(super) first_delivered: Option<Duration>,
     /// A member has sent this verdict, which may have taken effect.
     pub(super) was_accepted: bool,
     pub(super) was_rejected: bool,
     /// The first confirmation of a release or a rejection.
     pub(super) failed: Option<Duration>,
-    /// A later record of its key was delivered before any member had accepted this one.
-    pub(super) overtaken_by: Option<i64>,
+    /// The first delivery of a later record of its key, if no member had accepted this one by then.
+    pub(super) overtaken: Option<Duration>,
     /// The first confirmation of a verdict that ends the record.
     finished: Option<Duration>,
     release: Option<Release>,
@@ -57,13 +58,12 @@ struct Release {
 }
 
 impl Ledger {
-    pub(super) fn new(partition: &Partition, shape: Shape, scenario: &Scenario) -> Self {
+    pub(super) fn new(partition: &Partition, shape: Shape, cleaning: &Rc<Cleaning>) -> Self {
         Self {
             partition: partition.clone(),
             entries: Vec::new(),
-            end_before_retention: 0,
             shape,
-            has_clock_steps: scenario.faults.iter().any(|of| of.kind == Kind::ClockStep),
+            cleaning: Rc::clone(cleaning),
         }
     }
 
@@ -78,13 +78,16 @@ impl Ledger {
         self.entries.push(Entry {
             key: key.clone(),
             value: value.clone(),
+            made: time::now(),
             ..Entry::default()
         });
         (key, value)
     }
 
-    pub(super) fn note_stored_before_retention(&mut self) {
-        self.end_before_retention = self.entries.len();
+    pub(super) fn note_stored(&mut self, first: i64) {
+        for entry in &mut self.entries[first as usize..] {
+            entry.stored = Some(time::now());
+        }
     }
 
     /// The fetch was sent at `asked`.
@@ -162,11 +165,12 @@ impl Ledger {
             "{partition} delivers {offset} with the count {count} after {release:?}"
         );
         let delay = Duration::from_millis(self.shape.delay_ms(release.count));
-        if time::now() + CLOCK_TOLERANCE >= release.sent + delay {
+        let early = (release.sent + delay).saturating_sub(time::now() + CLOCK_TOLERANCE);
+        if early.is_zero() {
             if !delay.is_zero() {
                 check::count("share-groups: retry after a delay");
             }
-        } else if self.has_clock_steps {
+        } else if early <= self.cleaning.clock_spread() {
             check::excuse(&EARLY_RETRY);
         } else {
             check::fail(
@@ -181,7 +185,7 @@ impl Ledger {
         let of_key = (0..).zip(&mut self.entries).filter(|(_, of)| of.key == key);
         for (other, entry) in of_key {
             if other < offset && !entry.was_accepted {
-                entry.overtaken_by.get_or_insert(offset);
+                entry.overtaken.get_or_insert_with(time::now);
             }
             ensure!(
                 other <= offset || entry.first_delivered.is_none_or(|first| asked < first),

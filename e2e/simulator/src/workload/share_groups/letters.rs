@@ -1,23 +1,16 @@
-//! Reads the dead letters, and judges how each record has ended.
+//! Reads the dead letters, and judges their reasons and contents.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use model::batch::Record;
 use simulated_os::trace;
 
-use super::ledger::{Entry, Ledger};
+use super::ledger::Ledger;
 use super::shape::Cleanup;
-use super::{LETTERS_TOPIC, Scene};
+use super::{LETTERS_TOPIC, Scene, ends};
 use crate::check::{self, Excuse, ensure};
 use crate::client::kafka::fetch::Isolation::Uncommitted;
 use crate::client::kafka::{Client, Partition};
-use crate::fault::Kind;
-
-pub(super) const UNFINISHED_AT_RETENTION: Excuse = Excuse {
-    name: "retention has deleted a record that was not known to be protected",
-    page: "internals/groups.md",
-    words: "The count includes unread records and records in flight.",
-};
 
 pub(super) const NO_COPY: Excuse = Excuse {
     name: "an empty dead letter of a group without a policy",
@@ -25,10 +18,10 @@ pub(super) const NO_COPY: Excuse = Excuse {
     words: "The copy of the key and the value is left out if the record has been deleted",
 };
 
-pub(super) const FULL_DISK: Excuse = Excuse {
-    name: "cleaning has taken an unfinished record in a scenario with a full disk",
+pub(super) const TIGHT_DISK: Excuse = Excuse {
+    name: "a replaced record has become a dead letter on a full disk",
     page: "ordering.md",
-    words: "So do retention and compaction on a broker that has less than an eighth of its",
+    words: "or the disk is nearly full. The failed and held records that a later record replaces then become dead letters.",
 };
 
 pub(super) async fn judge(scene: &Scene) {
@@ -52,7 +45,7 @@ pub(super) async fn judge(scene: &Scene) {
             "share-groups",
             format_args!("{partition} has the dead letters {reasons:?}"),
         );
-        check_ends(scene, &ledger, &reasons);
+        ends::judge(scene, &ledger, &reasons);
     }
 }
 
@@ -75,11 +68,16 @@ fn check_letter<'a>(
     });
     check::count(format!("share-groups: dead letter, {reason}"));
     let count = number(letter, "__dlq.errors.delivery.count");
+    let met_full_disk = scene.cleaning.met_full_disk(ledger, offset);
     let is_due = match reason {
         "rejected" => entry.was_rejected,
         "delivery_limit" => count >= Some(shape.attempts.into()),
         "discarded" => shape.parks,
-        "expired" => shape.cleanup == Cleanup::Retention || had_full_disk(scene),
+        "expired" if shape.cleanup == Cleanup::Compaction && met_full_disk => {
+            check::excuse(&TIGHT_DISK);
+            true
+        }
+        "expired" => shape.cleanup == Cleanup::Retention,
         _ => false,
     };
     ensure!(
@@ -92,7 +90,7 @@ fn check_letter<'a>(
             None if shape.cleanup == Cleanup::Retention && !shape.has_policy => {
                 check::excuse(&NO_COPY);
             }
-            None if had_full_disk(scene) => check::excuse(&FULL_DISK),
+            None if met_full_disk => check::excuse(&ends::EXHAUSTED_DISK),
             _ => check::fail(
                 "a dead letter has the key and the value of its record",
                 format_args!("{letter:?} is for {entry:?}"),
@@ -100,48 +98,6 @@ fn check_letter<'a>(
         }
     }
     Some((offset, reason))
-}
-
-fn check_ends(scene: &Scene, ledger: &Ledger, reasons: &BTreeMap<usize, &str>) {
-    let shape = &scene.shape;
-    let mut stopped_keys = BTreeSet::new();
-    for (offset, entry) in ledger.entries.iter().enumerate() {
-        if let Some(reason) = reasons.get(&offset) {
-            if shape.parks || (shape.is_ordered && *reason == "expired") {
-                stopped_keys.insert(&entry.key);
-            }
-            continue;
-        }
-        if entry.was_accepted && entry.overtaken_by.is_none() {
-            continue;
-        }
-        let is_held_back = stopped_keys.contains(&entry.key)
-            && offset < ledger.end_before_retention
-            && entry.first_delivered.is_none();
-        let is_protected = is_held_back || has_failed_before_retention(scene, entry);
-        let detail = format!("{} at {offset}: {entry:?}", ledger.partition);
-        if shape.cleanup == Cleanup::Retention && !is_protected {
-            check::excuse(&UNFINISHED_AT_RETENTION);
-        } else if had_full_disk(scene) {
-            check::excuse(&FULL_DISK);
-        } else if entry.was_accepted {
-            check::fail("a key keeps its order", detail);
-        } else {
-            check::fail("a share record ends as accepted or a dead letter", detail);
-        }
-    }
-}
-
-/// A later confirmation proves nothing, because an acknowledgement of a deleted record is no error.
-fn has_failed_before_retention(scene: &Scene, entry: &Entry) -> bool {
-    let times = entry.failed.zip(scene.retention_since.get());
-    scene.shape.has_policy && times.is_some_and(|(failed, since)| failed < since)
-}
-
-/// It matters only to a topic that is cleaned.
-fn had_full_disk(scene: &Scene) -> bool {
-    let mut faults = scene.world.scenario.faults.iter();
-    scene.shape.cleanup != Cleanup::Nothing && faults.any(|fault| fault.kind == Kind::FullDisk)
 }
 
 fn header<'a>(letter: &'a Record, name: &str) -> Option<&'a str> {

@@ -33,10 +33,13 @@ pub(super) struct Shape {
 
 impl Shape {
     pub(super) fn draw() -> Self {
-        let has_policy = !random::one_in(4);
-        let is_ordered = has_policy && !random::one_in(4);
-        let cleanups = [Cleanup::Nothing, Cleanup::Retention, Cleanup::Compaction];
-        let cleanup = *random::pick(&cleanups[..if has_policy { 3 } else { 2 }]);
+        let has_policy = !random::one_in(6);
+        let is_ordered = has_policy && !random::one_in(6);
+        let cleanup = match random::below(6) {
+            0..3 => Cleanup::Retention,
+            3..5 if has_policy => Cleanup::Compaction,
+            _ => Cleanup::Nothing,
+        };
         let tiers_ms: &[u64] = match cleanup {
             _ if !has_policy => &[],
             Cleanup::Retention if !random::one_in(3) => &[HOUR_MS],

@@ -4,9 +4,10 @@ use std::cell::Cell;
 use std::rc::{Rc, Weak};
 use std::time::Duration;
 
+use futures::future::join_all;
 use simulated_os::time;
 
-use crate::cluster::Broker;
+use crate::cluster::{Broker, Cluster};
 
 const SAMPLE: Duration = Duration::from_millis(5);
 const FOLLOWED_AT_ONCE_MS: i64 = 500;
@@ -23,7 +24,11 @@ pub(super) struct Clocks {
 
 impl Clocks {
     /// Never returns.
-    pub(super) async fn watch(&self, broker: &Broker) {
+    pub(super) async fn watch(&self, cluster: &Cluster) {
+        join_all(cluster.brokers.iter().map(|broker| self.watch_one(broker))).await;
+    }
+
+    async fn watch_one(&self, broker: &Broker) {
         let (mut known, mut started, mut right) = (Weak::new(), time::now(), time::now());
         loop {
             let (now, error_ms) = (time::now(), broker.host.clock_error_ms.get());
