@@ -83,12 +83,14 @@ impl Store {
         for broker in &cluster.brokers {
             give_keys(&broker.host);
         }
+        let has_backup =
+            (cluster.brokers[0].settings.borrow()).contains_key("millrace.backup.enable");
         let store = Rc::new(Self {
             main: RefCell::default(),
             copies: RefCell::default(),
             delay_ms_max: *random::pick(&[1, 20, 20, 150]),
             troubles: RefCell::default(),
-            mendable: *random::pick(&Content::MENDABLE),
+            mendable: Content::draw_mendable(has_backup),
             losses: Cell::default(),
             uploads: Changes::default(),
         });

@@ -30,26 +30,35 @@ pub(super) async fn strike(world: &World, fault: &Fault, end: Duration) {
     let Some(store) = &world.store else { return };
     let broker = fault.await_event(&world.cluster).await;
     let (kind, lasts) = (fault.kind, Duration::from_millis(fault.lasts_ms));
-    let left = end.saturating_sub(now());
-    let loss = match kind {
-        Kind::LostObject => timeout(left, store.lose_object()).await,
-        Kind::EmptiedStore => timeout(left, store.lose_everything()).await,
+    let struck = match kind {
+        Kind::LostObject | Kind::EmptiedStore => {
+            timeout(end.saturating_sub(now()), lose(store, kind)).await
+        }
         _ => {
             let lasts_ms = fault.lasts_ms;
             trace::note("fault", format_args!("{kind} begins, for {lasts_ms} ms"));
             passing(world, store, (kind, broker), lasts).await;
             trace::note("fault", format_args!("{kind} has ended"));
-            Some(())
+            Some(kind)
         }
     };
-    if loss.is_some() {
+    if let Some(kind) = struck {
         check::count(format!("fault: {kind}"));
     }
-    if loss.is_some() && kind == Kind::EmptiedStore {
+    if struck == Some(Kind::EmptiedStore) {
         // The manual tells an administrator to do this.
         sleep(lasts).await;
         admin::insist(&world.cluster, "POST", "/v1/backup/timeline", &Value::Null).await;
     }
+}
+
+/// Returns the kind that has struck. A store with the only copy of some records loses just one other object.
+async fn lose(store: &Store, kind: Kind) -> Kind {
+    if kind == Kind::EmptiedStore && store.lose_everything().await {
+        return kind;
+    }
+    store.lose_object().await;
+    Kind::LostObject
 }
 
 async fn passing(world: &World, store: &Store, (kind, broker): (Kind, &Broker), lasts: Duration) {

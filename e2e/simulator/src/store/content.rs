@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 use model::batch::{Batch, Header};
+use simulated_os::random;
 
 /// A frame has its kind after its checksum.
 const KIND_AT: usize = 4;
@@ -20,7 +21,10 @@ pub(super) enum Content {
 }
 
 impl Content {
-    pub(super) const MENDABLE: [Self; 4] = [Self::Slab, Self::Slab, Self::Manifest, Self::Backup];
+    pub(super) fn draw_mendable(has_backup: bool) -> Self {
+        let all = [Self::Slab, Self::Slab, Self::Manifest, Self::Backup];
+        *random::pick(&all[..if has_backup { 4 } else { 3 }])
+    }
 
     pub(super) fn of(key: &str, bytes: &Bytes) -> Self {
         let has_footer = || bytes.windows(FOOTER.len()).any(|part| part == FOOTER);

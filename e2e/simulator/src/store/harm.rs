@@ -34,16 +34,20 @@ impl Store {
         }
     }
 
-    /// Waits until the store has records of which the brokers have deleted none, and then loses all objects.
-    pub(crate) async fn lose_everything(&self) {
+    /// Waits until the store has records, and then loses all objects. Returns false if the brokers may have deleted some.
+    pub(crate) async fn lose_everything(&self) -> bool {
         let is_due = || {
             let bucket = self.main.borrow();
             let has = |content| bucket.objects.values().any(|of| of.content == content);
-            has(Content::Slab) && has(Content::Manifest) && !bucket.has_only_copies()
+            has(Content::Slab) && has(Content::Manifest)
         };
         self.uploads.until(is_due).await;
+        if self.main.borrow().has_only_copies() {
+            return false;
+        }
         let keys = Vec::from_iter(self.main.borrow().objects.keys().cloned());
         self.remove(&keys);
+        true
     }
 
     /// From now on, no fault destroys a record with this text. Returns false if one may be destroyed already.

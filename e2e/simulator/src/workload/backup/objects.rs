@@ -31,7 +31,7 @@ impl Backup<'_> {
         let Some(problem) = ended.into_iter().find_map(Result::err) else {
             return Some(copies);
         };
-        match self.harms_objects() {
+        match self.store.losses.get().has_any() {
             true => check::excuse(&EARLIER_DAMAGE),
             false => check::fail(RULE, problem),
         }
@@ -57,31 +57,31 @@ impl Backup<'_> {
         }
     }
 
-    /// It also succeeds if the point lacks the object.
+    /// Starts another job after one has failed. It also succeeds if the point lacks the object.
     async fn restore_object(&self, kind: &str, name: &str, from: &Copies) -> Result<(), String> {
         let new_name = format!("{name}{SUFFIX}");
-        let path = format!("/v1/restores/{new_name}");
         let spec = json!({"kind": kind, "name": name, "as": new_name, "backup": from.name});
-        let (cluster, mut last) = (&self.world.cluster, String::new());
-        let job = async {
+        let (lacks_object, mut number) = (format!("has no {kind}"), 0);
+        let mut last = String::new();
+        let jobs = async {
             loop {
-                match admin::try_once(cluster, "PUT", &path, &spec).await {
-                    Ok(_) => break,
-                    Err(Error::Status(404, text)) if text.contains(&format!("has no {kind}")) => {
-                        return true;
-                    }
+                let path = format!("/v1/restores/{name}-{number}");
+                match admin::try_once(&self.world.cluster, "PUT", &path, &spec).await {
+                    Ok(_) if self.await_job(&path, &mut last).await["state"] == "done" => break,
+                    Ok(_) if self.may_fail_once() => number += 1,
+                    Ok(_) => return None,
+                    Err(Error::Status(404, text)) if text.contains(&lacks_object) => break,
                     Err(error) => last = error.to_string(),
+                }
+                if self.store.losses.get().has_any() && number > 1 {
+                    return None;
                 }
                 time::sleep(random::millis(500..=4_000)).await;
             }
-            let job = self.await_job(&path, &mut last).await;
-            trace::note("backup", format_args!("a restore ends as {job}"));
-            job["state"] == "done"
+            Some(())
         };
-        match patience::after_faults(self.world, job).await {
-            Some(true) => Ok(()),
-            _ => Err(format!("{spec}: {last}")),
-        }
+        let outcome = patience::after_faults(self.world, jobs).await.flatten();
+        outcome.ok_or_else(|| format!("{spec}: {last}"))
     }
 
     async fn await_job(&self, path: &str, last: &mut String) -> Value {
@@ -89,16 +89,22 @@ impl Backup<'_> {
             let job = admin::get(&self.world.cluster, path).await;
             *last = job.to_string();
             if job["state"] != "running" {
+                trace::note("backup", format_args!("a restore ends as {job}"));
                 return job;
             }
             back_off().await;
         }
     }
 
-    fn harms_objects(&self) -> bool {
-        let mut faults = self.world.scenario.faults.iter();
-        let borrows =
-            faults.any(|of| matches!(of.kind, Kind::MissingObjects | Kind::DamagedObjects));
-        borrows || self.store.losses.get().has_any()
+    /// A job fails if it cannot read an object or write a disk.
+    fn may_fail_once(&self) -> bool {
+        use Kind::{DamagedObjects, FailingSyncs, FullDisk, MissingObjects};
+        let mut kinds = self.world.scenario.faults.iter().map(|fault| fault.kind);
+        kinds.any(|of| {
+            matches!(
+                of,
+                MissingObjects | DamagedObjects | FullDisk | FailingSyncs
+            )
+        })
     }
 }

@@ -46,6 +46,7 @@ pub(super) async fn run(clusters: &Clusters<'_>) {
     clusters.link(PATH, TOPIC, "refuse").await;
     resyncs.await_copy(id).await;
     while world.is_loading() {
+        groups += u32::from(random::one_in(4));
         let mut group = resyncs.commit(&mut groups).await;
         id = resyncs.replace_topic(Some(id), &mut ids).await;
         let restart = patience::after_faults(world, resyncs.await_restart(&mut group));
