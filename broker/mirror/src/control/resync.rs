@@ -196,10 +196,10 @@ impl Control {
     }
 
     async fn readers_here(&self, link: &str) -> Result<Readers, String> {
-        let listed = self.coordinators.every_group().await;
+        let listed = self.coordinators.current_groups().await;
         let listed = listed.map_err(|why| why.to_string())?;
         let mut groups: BTreeSet<String> = listed.into_iter().map(|of| of.summary.id).collect();
-        // The list lacks a group that has only just arrived.
+        // The list of an older broker lacks a group that has only just arrived.
         if let Some((_, stored)) = self.link(link) {
             groups.extend(stored.released_groups.iter().map(ToString::to_string));
         }
