@@ -23,6 +23,7 @@ mod replays;
 mod rights;
 mod second_cluster;
 mod share_groups;
+mod staleness;
 mod streams;
 mod tiering;
 mod transactions;

@@ -4,17 +4,17 @@ mod members;
 mod offsets;
 mod owners;
 mod rewinds;
-mod staleness;
 
 use std::pin::pin;
 use std::rc::Rc;
+use std::time::Duration;
 
-use futures::future::{join, join_all, join3, select};
+use futures::future::{join_all, join4, select};
 use simulated_os::{random, time};
 
 use self::offsets::Offsets;
-use self::staleness::Staleness;
 use super::Workload;
+use super::staleness::Staleness;
 use crate::check;
 use crate::client::kafka::fetch::Isolation::Uncommitted;
 use crate::client::kafka::group::{Group, Identity, OFFSETS_TOPIC};
@@ -59,7 +59,7 @@ pub(super) const WORKLOAD: Workload = Workload {
     excuses: &[
         members::DOWNGRADED,
         owners::NEW_PROTOCOL,
-        staleness::FORMER_COORDINATOR,
+        offsets::FORMER_COORDINATOR,
     ],
     run: |world| Box::pin(run(world)),
 };
@@ -67,17 +67,17 @@ pub(super) const WORKLOAD: Workload = Workload {
 const TOPIC: &str = "groups";
 
 async fn run(world: Rc<World>) {
-    let partitions = topic::create(&world, TOPIC, random::within(1..=4) as i32, &[]).await;
     let staleness = Rc::new(Staleness::new(&world));
-    let busy = Offsets::new("busy", &partitions, &staleness);
-    let helpers = join(staleness.watch(), read_at_each_broker(&world, &busy));
-    select(pin!(play(&world, &busy, &staleness)), pin!(helpers)).await;
+    select(pin!(play(&world, &staleness)), pin!(staleness.watch())).await;
 }
 
-async fn play(world: &World, busy: &Offsets, staleness: &Rc<Staleness>) {
-    let ((), idle, rewound) = join3(
-        members::run(world, busy),
-        write_idle_groups(world, &busy.partitions, staleness),
+async fn play(world: &World, staleness: &Rc<Staleness>) {
+    let partitions = topic::create(world, TOPIC, random::within(1..=4) as i32, &[]).await;
+    let [busy, spread] = ["busy", "spread"].map(|name| Offsets::new(name, &partitions, staleness));
+    let ((), (), idle, rewound) = join4(
+        members::run(world, &busy),
+        use_each_broker(world, &spread),
+        write_idle_groups(world, &partitions, staleness),
         rewinds::run(world),
     )
     .await;
@@ -86,7 +86,7 @@ async fn play(world: &World, busy: &Offsets, staleness: &Rc<Staleness>) {
     for turn in 0..TURNS {
         rotation.turn(turn).await;
         rewound.check().await;
-        for offsets in idle.iter().chain([busy]) {
+        for offsets in idle.iter().chain([&busy, &spread]) {
             let mut group = Group::new(&world.cluster, &offsets.group);
             offsets.read_until_answered(&mut group).await;
         }
@@ -100,14 +100,21 @@ async fn play(world: &World, busy: &Offsets, staleness: &Rc<Staleness>) {
     }
 }
 
-/// As clients that have cached any broker as their coordinator.
-async fn read_at_each_broker(world: &World, offsets: &Offsets) {
-    let pause_ms_max = *random::pick(&[500, 3_000]);
+/// As impatient clients that have cached any broker as their coordinator.
+async fn use_each_broker(world: &World, offsets: &Offsets) {
+    let pause_ms_max = *random::pick(&[200, 2_000]);
     join_all(world.cluster.brokers.iter().map(|broker| async move {
         let mut group = Group::new(&world.cluster, &offsets.group);
+        group.client.timeout = Duration::from_millis(300);
+        let mut was_answered = false;
         while world.is_loading() {
             group.assume_coordinator(broker.id);
-            let _ = offsets.read(&mut group).await;
+            let is_answered = offsets.read(&mut group).await.is_ok();
+            // A write would let a former coordinator notice its silence, so only a new one gets a commit.
+            if is_answered && !was_answered {
+                let _ = offsets.commit(&mut group, &Identity::tool(), 0).await;
+            }
+            was_answered = is_answered;
             time::sleep(random::millis(0..=pause_ms_max)).await;
         }
     }))

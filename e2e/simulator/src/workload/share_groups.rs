@@ -1,4 +1,4 @@
-//! A share group whose members accept, release, reject and forget records, with dead letters, retries and order by key.
+//! Two share groups whose members accept, release, reject and forget records, with dead letters, retries and order by key.
 
 mod cleaning;
 mod deletion;
@@ -22,6 +22,7 @@ use self::cleaning::Cleaning;
 use self::ledger::Ledger;
 use self::shape::{Cleanup, Shape};
 use super::Workload;
+use super::staleness::Staleness;
 use crate::check::{self, ensure};
 use crate::client::kafka::fetch::Isolation::Uncommitted;
 use crate::client::kafka::rotation::{Rotation, TURNS};
@@ -68,6 +69,7 @@ pub(super) const WORKLOAD: Workload = Workload {
     ],
     excuses: &[
         ledger::EARLY_RETRY,
+        members::FORMER_LEADER,
         ends::UNREAD,
         ends::IN_FLIGHT,
         ends::NO_POLICY,
@@ -78,68 +80,88 @@ pub(super) const WORKLOAD: Workload = Workload {
     run: |world| Box::pin(run(world)),
 };
 
-const GROUP: &str = "shared";
-const TOPIC: &str = "shared";
-const LETTERS_TOPIC: &str = "dlq.shared";
-
-/// The shared state of the clients of the group.
+/// The shared state of the clients of one group.
 struct Scene {
     world: Rc<World>,
     shape: Shape,
     partitions: Vec<Partition>,
     ledgers: Vec<RefCell<Ledger>>,
     cleaning: Rc<Cleaning>,
+    staleness: Staleness,
     are_members_away: Cell<bool>,
     answered_fetches: Cell<u64>,
 }
 
 async fn run(world: Rc<World>) {
-    let shape = Shape::draw();
-    trace::note("share-groups", format_args!("{shape:?}"));
-    let partitions = shape.declare(&world).await;
-    let cleaning = Rc::new(Cleaning::new(shape.cleanup));
-    let ledger = |of: &Partition| RefCell::new(Ledger::new(of, shape, &cleaning));
-    let scene = Scene {
-        ledgers: partitions.iter().map(ledger).collect(),
-        world: Rc::clone(&world),
-        shape,
-        partitions,
-        cleaning,
-        are_members_away: Cell::default(),
-        answered_fetches: Cell::default(),
-    };
-    let helpers = join3(
-        members::run(&scene),
-        resolve_parked_keys(&scene),
-        scene.cleaning.watch(&world.cluster),
-    );
-    select(Box::pin(play(&scene)), Box::pin(helpers)).await;
-}
-
-async fn play(scene: &Scene) {
-    let world = &scene.world;
-    let producers = join_all((0..scene.partitions.len()).map(|at| produce(scene, at)));
-    let (_, mut deleted) = join(
-        join(producers, begin_retention(scene)),
-        deletion::run(world),
+    let other = *random::pick(&[Cleanup::Nothing, Cleanup::Compaction, Cleanup::Compaction]);
+    let (aging, lasting) = join(
+        Scene::declare(&world, Shape::draw("shared-aging", Cleanup::Retention)),
+        Scene::declare(&world, Shape::draw("shared", other)),
     )
     .await;
-    world.await_phase(Phase::Reading).await;
-    for at in 0..scene.partitions.len() {
-        await_finished(scene, at).await;
-    }
-    letters::judge(scene).await;
+    let scenes = [aging, lasting];
+    let helpers = join_all(scenes.iter().map(Scene::help));
+    select(Box::pin(play(&world, &scenes)), helpers).await;
+}
+
+async fn play(world: &World, scenes: &[Scene]) {
+    let loads = join_all(scenes.iter().map(Scene::load_and_judge));
+    let (_, mut deleted) = join(loads, deletion::run(world)).await;
     let state = Rotation::of(&world.cluster, STATE_TOPIC).await;
-    let source = Rotation::of(&world.cluster, TOPIC).await;
+    let source = |scene: &Scene| Rotation::of(&world.cluster, scene.shape.name);
+    let sources = join_all(scenes.iter().map(source)).await;
     for turn in 0..TURNS {
         state.turn(turn).await;
-        // A new leader loads the group's state, and the members would get whatever that has forgotten.
+        let all = scenes.iter().zip(&sources);
+        join_all(all.map(|(scene, source)| scene.fetch_at_replica(source, turn))).await;
+        deleted.check_some(world, TURNS - turn).await;
+    }
+}
+
+impl Scene {
+    async fn declare(world: &Rc<World>, shape: Shape) -> Self {
+        trace::note("share-groups", format_args!("{shape:?}"));
+        let partitions = shape.declare(world).await;
+        let cleaning = Rc::new(Cleaning::new(shape.cleanup));
+        let ledger = |of: &Partition| RefCell::new(Ledger::new(of, shape, &cleaning));
+        Self {
+            ledgers: partitions.iter().map(ledger).collect(),
+            world: Rc::clone(world),
+            shape,
+            partitions,
+            cleaning,
+            staleness: Staleness::new(world),
+            are_members_away: Cell::default(),
+            answered_fetches: Cell::default(),
+        }
+    }
+
+    /// Never returns.
+    async fn help(&self) {
+        let watches = join(
+            self.cleaning.watch(&self.world.cluster),
+            self.staleness.watch(),
+        );
+        join3(members::run(self), resolve_parked_keys(self), watches).await;
+    }
+
+    async fn load_and_judge(&self) {
+        let producers = join_all((0..self.partitions.len()).map(|at| produce(self, at)));
+        join(producers, begin_retention(self)).await;
+        self.world.await_phase(Phase::Reading).await;
+        for at in 0..self.partitions.len() {
+            await_finished(self, at).await;
+        }
+        letters::judge(self).await;
+    }
+
+    /// A new leader loads the group's state, and the members would get whatever that has forgotten.
+    async fn fetch_at_replica(&self, source: &Rotation, turn: usize) {
         source.turn(turn).await;
-        let enough = scene.answered_fetches.get() + 6;
-        while scene.answered_fetches.get() < enough {
+        let enough = self.answered_fetches.get() + 6;
+        while self.answered_fetches.get() < enough {
             back_off().await;
         }
-        deleted.check_some(world, TURNS - turn).await;
     }
 }
 
@@ -149,7 +171,10 @@ async fn produce(scene: &Scene, at: usize) {
     let mut client = Client::new(&world.cluster, "producer");
     let producer = client.new_producer().await;
     // Compaction does not wait for a group that has no state yet.
-    while start_offset(world, GROUP, partition).await.is_none() {
+    while start_offset(world, scene.shape.name, partition)
+        .await
+        .is_none()
+    {
         back_off().await;
     }
     let pause_ms_max = *random::pick(&[600, 2_000]);
@@ -179,12 +204,12 @@ async fn begin_retention(scene: &Scene) {
     }
     let load_ms = scene.world.scenario.load_ms;
     time::sleep(random::millis(load_ms / 3..=load_ms)).await;
-    scene.are_members_away.set(random::one_in(2));
+    scene.are_members_away.set(random::one_in(3));
     let retention_ms = *random::pick(&[1_000, 5_000]);
     scene.cleaning.begin_retention(retention_ms);
     let configs = json!({"retention.ms": retention_ms.to_string()});
     let body = json!({"partitions": scene.partitions.len(), "configs": configs});
-    let path = format!("/v1/topics/{TOPIC}");
+    let path = format!("/v1/topics/{}", scene.shape.name);
     admin::insist(&scene.world.cluster, "PUT", &path, &body).await;
     time::sleep(random::millis(2_000..=12_000)).await;
     scene.are_members_away.set(false);
@@ -192,7 +217,7 @@ async fn begin_retention(scene: &Scene) {
 
 /// With retention, the keys stay parked.
 async fn resolve_parked_keys(scene: &Scene) {
-    let (world, path) = (&scene.world, format!("/v1/parked/{GROUP}"));
+    let (world, path) = (&scene.world, format!("/v1/parked/{}", scene.shape.name));
     if !scene.shape.parks || scene.shape.cleanup == Cleanup::Retention {
         return;
     }
@@ -214,7 +239,7 @@ async fn await_finished(scene: &Scene, at: usize) {
     loop {
         let start = match scene.shape.cleanup {
             Cleanup::Retention => Some(client.offsets(partition, Uncommitted).await.start),
-            _ => start_offset(world, GROUP, partition).await,
+            _ => start_offset(world, scene.shape.name, partition).await,
         };
         if start >= Some(end) {
             return;

@@ -9,13 +9,19 @@ use kafka_wire::ErrorCode;
 use simulated_os::{time, trace};
 
 use super::TOPIC;
-use super::staleness::{FORMER_COORDINATOR, Staleness};
-use crate::check::{self, ensure};
+use crate::check::{self, Excuse, ensure};
 use crate::client::back_off;
 use crate::client::kafka::group::member::is_fenced;
 use crate::client::kafka::group::{Group, Identity};
 use crate::client::kafka::{Error, Partition};
 use crate::workload::register::Register;
+use crate::workload::staleness::Staleness;
+
+pub(super) const FORMER_COORDINATOR: Excuse = Excuse {
+    name: "a former coordinator lacks the first writes of its successor",
+    page: "internals/cluster.md",
+    words: "Until it notices the silence, it can answer with an offset that its successor has replaced",
+};
 
 pub(super) struct Offsets {
     pub(super) group: String,

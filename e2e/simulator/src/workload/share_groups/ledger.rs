@@ -1,5 +1,6 @@
 //! The deliveries of each record of one partition, and the rules about deliveries.
 
+use std::fmt::Debug;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -8,7 +9,7 @@ use simulated_os::{random, time};
 
 use super::cleaning::Cleaning;
 use super::shape::Shape;
-use crate::check::{self, Excuse, ensure};
+use crate::check::{self, Excuse};
 use crate::client::kafka::Partition;
 use crate::client::kafka::share::{Delivery, Verdict};
 
@@ -20,6 +21,9 @@ pub(super) const EARLY_RETRY: Excuse = Excuse {
 
 /// The brokers count in whole milliseconds, and follow a clock with a small lag.
 const CLOCK_TOLERANCE: Duration = Duration::from_millis(50);
+
+/// The broken rule, and the detail.
+type Breach = (&'static str, String);
 
 pub(super) struct Ledger {
     pub(super) partition: Partition,
@@ -91,39 +95,56 @@ impl Ledger {
     }
 
     /// The fetch was sent at `asked`.
-    pub(super) fn deliver(&mut self, delivery: &Delivery, asked: Duration) {
+    pub(super) fn check(&self, delivery: &Delivery, asked: Duration) -> Result<(), Breach> {
         let (Some(record), offset) = (&delivery.record, delivery.offset) else {
-            return;
+            return Ok(());
         };
-        let partition = &self.partition;
-        let entry = self.entries.get_mut(offset as usize);
+        let entry = self.entries.get(offset as usize);
         let Some(entry) = entry.filter(|entry| record.value.as_ref() == Some(&entry.value)) else {
-            return check::fail(
-                "an offset keeps its record",
-                format_args!("{partition} delivers {record:?}"),
-            );
+            return self.breach("an offset keeps its record", delivery, record);
         };
-        entry.first_delivered.get_or_insert_with(time::now);
-        ensure!(
-            entry.finished.is_none_or(|finished| asked < finished),
-            "an acknowledged share record never returns",
-            "{partition} delivers {offset}: {entry:?}"
-        );
+        if entry.finished.is_some_and(|finished| finished <= asked) {
+            return self.breach(
+                "an acknowledged share record never returns",
+                delivery,
+                entry,
+            );
+        }
         // With a policy, a record whose lock has run out gets one more delivery, alone.
-        ensure!(
-            self.shape.has_policy || delivery.count <= self.shape.attempts,
-            "a record keeps the delivery limit",
-            "{partition} delivers {offset} with the count {}",
-            delivery.count
-        );
+        if !self.shape.has_policy && delivery.count > self.shape.attempts {
+            return self.breach("a record keeps the delivery limit", delivery, entry);
+        }
         // The release of a parked key gives its record all attempts again.
         if let Some(release) = entry.release.filter(|release| release.confirmed <= asked)
             && !self.shape.parks
         {
-            self.check_retry(delivery, release);
+            self.check_retry(delivery, release)?;
         }
-        if self.shape.is_ordered {
-            self.check_order(offset, asked);
+        let mut later = self.entries[offset as usize + 1..].iter();
+        match later
+            .find(|of| of.key == entry.key && of.first_delivered.is_some_and(|at| at <= asked))
+        {
+            Some(later) if self.shape.is_ordered => {
+                self.breach("a key keeps its order", delivery, later)
+            }
+            _ => Ok(()),
+        }
+    }
+
+    pub(super) fn deliver(&mut self, delivery: &Delivery) {
+        let Some((earlier, [entry, ..])) =
+            self.entries.split_at_mut_checked(delivery.offset as usize)
+        else {
+            return;
+        };
+        if delivery.record.is_none() {
+            return;
+        }
+        entry.first_delivered.get_or_insert_with(time::now);
+        for other in earlier {
+            if self.shape.is_ordered && other.key == entry.key && !other.was_accepted {
+                other.overtaken.get_or_insert_with(time::now);
+            }
         }
     }
 
@@ -157,42 +178,32 @@ impl Ledger {
         }
     }
 
-    fn check_retry(&self, delivery: &Delivery, release: Release) {
-        let (partition, offset, count) = (&self.partition, delivery.offset, delivery.count);
-        ensure!(
-            count > release.count,
-            "a release counts as an attempt",
-            "{partition} delivers {offset} with the count {count} after {release:?}"
-        );
+    fn check_retry(&self, delivery: &Delivery, release: Release) -> Result<(), Breach> {
+        if delivery.count <= release.count {
+            return self.breach("a release counts as an attempt", delivery, release);
+        }
         let delay = Duration::from_millis(self.shape.delay_ms(release.count));
         let early = (release.sent + delay).saturating_sub(time::now() + CLOCK_TOLERANCE);
-        if early.is_zero() {
-            if !delay.is_zero() {
-                check::count("share-groups: retry after a delay");
-            }
-        } else if early <= self.cleaning.clock_spread() {
+        if early > self.cleaning.clock_spread() {
+            return self.breach("a retry waits for its tier", delivery, (release, delay));
+        } else if !early.is_zero() {
             check::excuse(&EARLY_RETRY);
-        } else {
-            check::fail(
-                "a retry waits for its tier",
-                format_args!("{partition} delivers {offset} within {delay:?} of {release:?}"),
-            );
+        } else if !delay.is_zero() {
+            check::count("share-groups: retry after a delay");
         }
+        Ok(())
     }
 
-    fn check_order(&mut self, offset: i64, asked: Duration) {
-        let key = self.entries[offset as usize].key.clone();
-        let of_key = (0..).zip(&mut self.entries).filter(|(_, of)| of.key == key);
-        for (other, entry) in of_key {
-            if other < offset && !entry.was_accepted {
-                entry.overtaken.get_or_insert_with(time::now);
-            }
-            ensure!(
-                other <= offset || entry.first_delivered.is_none_or(|first| asked < first),
-                "a key keeps its order",
-                "{} delivers {offset} after {other}",
-                self.partition
-            );
-        }
+    fn breach(
+        &self,
+        rule: &'static str,
+        delivery: &Delivery,
+        known: impl Debug,
+    ) -> Result<(), Breach> {
+        let (partition, offset, count) = (&self.partition, delivery.offset, delivery.count);
+        Err((
+            rule,
+            format!("{partition} delivers {offset} with the count {count}: {known:?}"),
+        ))
     }
 }

@@ -7,7 +7,7 @@ use simulated_os::trace;
 
 use super::ledger::Ledger;
 use super::shape::Cleanup;
-use super::{LETTERS_TOPIC, Scene, ends};
+use super::{Scene, ends};
 use crate::check::{self, Excuse, ensure};
 use crate::client::kafka::fetch::Isolation::Uncommitted;
 use crate::client::kafka::{Client, Partition};
@@ -26,7 +26,7 @@ pub(super) const TIGHT_DISK: Excuse = Excuse {
 
 pub(super) async fn judge(scene: &Scene) {
     let partition = Partition {
-        topic: LETTERS_TOPIC.into(),
+        topic: scene.shape.letters_topic().into(),
         index: 0,
     };
     let mut client = Client::new(&scene.world.cluster, "reader");

@@ -5,13 +5,21 @@ use std::time::Duration;
 use futures::future::join_all;
 use simulated_os::{random, time, trace};
 
-use super::{GROUP, Scene, TOPIC};
-use crate::check;
+use super::Scene;
+use crate::check::{self, Excuse};
 use crate::client::back_off;
-use crate::client::kafka::Error;
 use crate::client::kafka::group::member::Subscription;
 use crate::client::kafka::share::{Delivery, ShareMember, Verdict};
+use crate::client::kafka::{Client, Error};
 
+pub(super) const FORMER_LEADER: Excuse = Excuse {
+    name: "a former leader has delivered a record that its successor had just finished or released",
+    page: "ordering.md",
+    words: "Until it notices its successor, a leader that was paused or cut off can still deliver a finished record",
+};
+
+/// Each asks any broker.
+const LOOKUPS: usize = 12;
 const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(1);
 /// Each member releases the records at the multiples of this offset, so that they reach the delivery limit.
 const POISON_STRIDE: i64 = 11;
@@ -24,11 +32,12 @@ struct Worker<'a> {
 
 /// It never ends.
 pub(super) async fn run(scene: &Scene) {
-    let subscription = Subscription::to(&scene.world.cluster, TOPIC).await;
+    let subscription = Subscription::to(&scene.world.cluster, scene.shape.name).await;
     let fails_one_in = *random::pick(&[3, 10]);
     join_all((0..random::within(1..=3)).map(|_| async {
         loop {
-            let member = ShareMember::new(&scene.world.cluster, GROUP, subscription.clone());
+            let member =
+                ShareMember::new(&scene.world.cluster, scene.shape.name, subscription.clone());
             let worker = Worker {
                 scene,
                 member,
@@ -64,7 +73,11 @@ impl Worker<'_> {
 
     /// The verdicts go with the next fetch, or in a request of their own.
     async fn poll(&mut self, index: i32) {
-        let place = (self.member.leader(index).await, index);
+        // Outdated metadata can name any broker.
+        let place = match self.errs(8) {
+            true => (self.scene.world.cluster.any_broker().id, index),
+            false => (self.member.leader(index).await, index),
+        };
         let mut deliveries = self.fetch(place, &[]).await;
         while !deliveries.is_empty() {
             time::sleep(random::millis(0..=100)).await;
@@ -101,9 +114,40 @@ impl Worker<'_> {
             let counts = Vec::from_iter(deliveries.iter().map(|of| (of.offset, of.count)));
             self.note(place, format_args!("delivers {counts:?}"));
         }
-        let mut ledger = self.scene.ledgers[place.1 as usize].borrow_mut();
-        deliveries.iter().for_each(|of| ledger.deliver(of, sent));
+        self.check(place, &deliveries, sent).await;
         deliveries
+    }
+
+    async fn check(&self, place: (i32, i32), deliveries: &[Delivery], sent: Duration) {
+        let ledger = &self.scene.ledgers[place.1 as usize];
+        let first_breach = |asked| {
+            deliveries
+                .iter()
+                .find_map(|of| ledger.borrow().check(of, asked).err())
+        };
+        let breach = first_breach(sent);
+        let is_recent =
+            breach.is_some() && first_breach(self.scene.staleness.horizon(place.0)).is_none();
+        deliveries
+            .iter()
+            .for_each(|of| ledger.borrow_mut().deliver(of));
+        match breach {
+            None => {}
+            Some(_) if is_recent && self.has_successor(place).await => {
+                check::excuse(&FORMER_LEADER)
+            }
+            Some((rule, detail)) => check::fail(rule, detail),
+        }
+    }
+
+    async fn has_successor(&self, (broker, index): (i32, i32)) -> bool {
+        let lookups = (0..LOOKUPS).map(|_| async {
+            let mut client = Client::new(&self.scene.world.cluster, "reader");
+            let leader = client.leader(&self.scene.partitions[index as usize]);
+            time::timeout(Duration::from_secs(1), leader).await
+        });
+        let leaders = join_all(lookups).await.into_iter().flatten();
+        (leaders.max_by_key(|leader| leader.epoch)).is_none_or(|newest| newest.broker != broker)
     }
 
     fn judge(&self, index: i32, delivery: Delivery) -> (Delivery, Verdict) {
@@ -140,10 +184,10 @@ impl Worker<'_> {
     }
 
     fn note(&self, (broker, index): (i32, i32), what: std::fmt::Arguments<'_>) {
-        let member = &self.member.id;
+        let (topic, member) = (self.scene.shape.name, &self.member.id);
         trace::note(
             "share-groups",
-            format_args!("{TOPIC}-{index} on broker {broker} {what} for {member}"),
+            format_args!("{topic}-{index} on broker {broker} {what} for {member}"),
         );
     }
 }

@@ -3,7 +3,6 @@
 use serde_json::json;
 use simulated_os::random;
 
-use super::{GROUP, LETTERS_TOPIC, TOPIC};
 use crate::client::admin;
 use crate::client::kafka::{Partition, share, topic};
 use crate::world::World;
@@ -20,6 +19,8 @@ pub(super) enum Cleanup {
 
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Shape {
+    /// Of the group, and of its topic.
+    pub(super) name: &'static str,
     /// The group has a failure policy. Otherwise it has Kafka's configs for dead letters.
     pub(super) has_policy: bool,
     pub(super) tiers_ms: &'static [u64],
@@ -32,20 +33,16 @@ pub(super) struct Shape {
 }
 
 impl Shape {
-    pub(super) fn draw() -> Self {
-        let has_policy = !random::one_in(6);
+    pub(super) fn draw(name: &'static str, cleanup: Cleanup) -> Self {
+        let has_policy = cleanup == Cleanup::Compaction || !random::one_in(5);
         let is_ordered = has_policy && !random::one_in(6);
-        let cleanup = match random::below(6) {
-            0..3 => Cleanup::Retention,
-            3..5 if has_policy => Cleanup::Compaction,
-            _ => Cleanup::Nothing,
-        };
         let tiers_ms: &[u64] = match cleanup {
             _ if !has_policy => &[],
             Cleanup::Retention if !random::one_in(3) => &[HOUR_MS],
             _ => random::pick::<&[u64]>(&[&[], &[1_000], &[1_000, 3_000]]),
         };
         Self {
+            name,
             has_policy,
             tiers_ms,
             attempts: random::within(3..=4) as i16,
@@ -57,6 +54,10 @@ impl Shape {
         }
     }
 
+    pub(super) fn letters_topic(&self) -> String {
+        format!("dlq.{}", self.name)
+    }
+
     /// The wait after the failure of this delivery.
     pub(super) fn delay_ms(&self, count: i16) -> u64 {
         let tier = self.tiers_ms.iter().take(count as usize).next_back();
@@ -65,26 +66,28 @@ impl Shape {
 
     pub(super) async fn declare(&self, world: &World) -> Vec<Partition> {
         let (lock_ms, attempts) = (self.lock_ms.to_string(), self.attempts.to_string());
+        let letters = self.letters_topic();
         let mut configs = vec![
             ("share.auto.offset.reset", "earliest"),
             ("share.record.lock.duration.ms", &lock_ms),
         ];
         if !self.has_policy {
             let enable = [("errors.deadletterqueue.group.enable", "true")];
-            topic::create(world, LETTERS_TOPIC, 1, &enable).await;
+            topic::create(world, &letters, 1, &enable).await;
             configs.extend([
                 ("share.delivery.count.limit", attempts.as_str()),
-                ("errors.deadletterqueue.topic.name", LETTERS_TOPIC),
+                ("errors.deadletterqueue.topic.name", &letters),
                 ("errors.deadletterqueue.copy.record.enable", "true"),
             ]);
         }
-        share::configure(&world.cluster, GROUP, &configs).await;
+        share::configure(&world.cluster, self.name, &configs).await;
         let policy = match self.cleanup {
             Cleanup::Compaction => "compact",
             _ => "delete",
         };
         let configs = [("cleanup.policy", policy), ("segment.ms", "1000")];
-        let partitions = topic::create(world, TOPIC, random::within(1..=2) as i32, &configs).await;
+        let partitions =
+            topic::create(world, self.name, random::within(1..=2) as i32, &configs).await;
         if self.has_policy {
             self.set_policy(world).await;
         }
@@ -95,16 +98,16 @@ impl Shape {
         let park = json!({"max_keys": random::pick(&[1, 2, 100]), "dead_letter_at_limit": false});
         let policy = json!({
             "share": true,
-            "topics": [TOPIC],
-            "topic_prefix": GROUP,
+            "topics": [self.name],
+            "topic_prefix": self.name,
             "tiers_ms": self.tiers_ms,
             "max_attempts": self.attempts,
-            "dead_letter_topic": LETTERS_TOPIC,
+            "dead_letter_topic": self.letters_topic(),
             "ordered": self.is_ordered,
             "park": self.parks.then_some(park),
-            "max_held_records": random::pick(&[6, 10, 10_000]),
+            "max_held_records": random::pick(&[6, 6, 10, 10_000]),
         });
-        let path = format!("/v1/groups/{GROUP}/failures");
+        let path = format!("/v1/groups/{}/failures", self.name);
         admin::insist(&world.cluster, "PUT", &path, &policy).await;
     }
 }

@@ -1,4 +1,4 @@
-//! The time in which a former coordinator may not know of its successor.
+//! The time in which a former leader may not know of its successor.
 
 use std::cell::RefCell;
 use std::collections::VecDeque;
@@ -7,15 +7,8 @@ use std::time::Duration;
 
 use simulated_os::time;
 
-use crate::check::Excuse;
 use crate::cluster::Cluster;
 use crate::world::World;
-
-pub(super) const FORMER_COORDINATOR: Excuse = Excuse {
-    name: "a former coordinator lacks the first writes of its successor",
-    page: "internals/cluster.md",
-    words: "Until it notices the silence, it can answer with an offset that its successor has replaced",
-};
 
 const SAMPLE: Duration = Duration::from_millis(20);
 const DEFAULT_SUSPECT_MS: u64 = 600;
