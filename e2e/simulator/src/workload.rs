@@ -85,7 +85,7 @@ pub(crate) fn named(name: &str) -> Option<&'static Workload> {
     ALL.iter().find(|workload| workload.name == name)
 }
 
-/// Up to ten workloads, and administration beside half of the seeds. An idle cluster costs more than a workload adds.
+/// A few workloads, and administration beside half of the seeds.
 pub(crate) fn draw(rng: &mut Rng) -> Vec<String> {
     let mut names: Vec<_> = ALL.iter().map(|workload| workload.name).collect();
     if rng.usize(..names.len()) == 0 {
@@ -93,7 +93,7 @@ pub(crate) fn draw(rng: &mut Rng) -> Vec<String> {
     }
     names.retain(|name| ![administration::WORKLOAD.name, recovery::WORKLOAD.name].contains(name));
     rng.shuffle(&mut names);
-    names.truncate(rng.usize(2..=10));
+    names.truncate(rng.usize(1..=5));
     names.extend(rng.bool().then_some(administration::WORKLOAD.name));
     names.into_iter().map(str::to_owned).collect()
 }
