@@ -106,7 +106,9 @@ impl Store {
         self.troubles.borrow_mut().push((trouble, one_in));
         time::sleep(lasts).await;
         let mut troubles = self.troubles.borrow_mut();
-        let at = troubles.iter().position(|of| *of == (trouble, one_in));
+        let at = troubles
+            .iter()
+            .position(|active| *active == (trouble, one_in));
         troubles.remove(at.expect("it was added"));
     }
 
@@ -174,7 +176,7 @@ impl Store {
             (*trouble != Trouble::LatePut || request.method == "PUT") && random::one_in(*one_in)
         };
         let troubles = self.troubles.borrow();
-        troubles.iter().copied().find(hits).map(|of| of.0)
+        troubles.iter().copied().find(hits).map(|trouble| trouble.0)
     }
 
     fn answer(&self, request: &Request) -> Response {

@@ -82,7 +82,7 @@ impl Disk {
     /// Replaces the disk by a copy with new inodes, or by an empty one. No process may run on it.
     pub fn replace(&self, snapshot: Option<Snapshot>) -> io::Result<()> {
         self.volume
-            .restore(snapshot.map(|of| of.0).unwrap_or_default())
+            .restore(snapshot.map(|snapshot| snapshot.0).unwrap_or_default())
     }
 
     pub(crate) fn lose_power(&self) -> io::Result<()> {

@@ -111,7 +111,10 @@ pub async fn connect(from: Ipv4Addr, to: SocketAddrV4) -> io::Result<Stream> {
 /// Waits as long as a segment needs on this route.
 async fn travel(route: Route) {
     let slowest = NETWORK.with_borrow(|network| {
-        let faults = network.faults.values().filter(|(of, _)| *of == route);
+        let faults = network
+            .faults
+            .values()
+            .filter(|(faulty, _)| *faulty == route);
         faults.filter_map(|(_, delay)| *delay).max()
     });
     let extra_us = slowest.map_or(0, |delay| delay.as_micros() as u64);

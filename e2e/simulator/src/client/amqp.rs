@@ -198,21 +198,23 @@ impl Connection {
                 is_ack,
             };
             return Ok(Incoming::Event(match &method {
-                Method::Basic(B::Deliver(of)) => delivered(of.delivery_tag, of.redelivered),
-                Method::Basic(B::GetOk(of)) => {
+                Method::Basic(B::Deliver(deliver)) => {
+                    delivered(deliver.delivery_tag, deliver.redelivered)
+                }
+                Method::Basic(B::GetOk(got)) => {
                     self.events
-                        .push_back(delivered(of.delivery_tag, of.redelivered));
+                        .push_back(delivered(got.delivery_tag, got.redelivered));
                     return Ok(Incoming::Answer(method));
                 }
-                Method::Basic(B::Ack(of)) => confirmed(of.delivery_tag, of.multiple, true),
-                Method::Basic(B::Nack(of)) => confirmed(of.delivery_tag, of.multiple, false),
+                Method::Basic(B::Ack(ack)) => confirmed(ack.delivery_tag, ack.multiple, true),
+                Method::Basic(B::Nack(nack)) => confirmed(nack.delivery_tag, nack.multiple, false),
                 Method::Basic(B::Return(_)) => Event::Returned,
                 Method::Basic(B::Cancel(_)) => return Err(Error::Cancelled),
-                Method::Channel(Ch::Close(of)) => {
-                    return Err(closed(of.reply_code, &of.reply_text));
+                Method::Channel(Ch::Close(close)) => {
+                    return Err(closed(close.reply_code, &close.reply_text));
                 }
-                Method::Connection(Co::Close(of)) => {
-                    return Err(closed(of.reply_code, &of.reply_text));
+                Method::Connection(Co::Close(close)) => {
+                    return Err(closed(close.reply_code, &close.reply_text));
                 }
                 Method::Connection(Co::Blocked(_) | Co::Unblocked(_)) => continue,
                 _ => return Ok(Incoming::Answer(method)),

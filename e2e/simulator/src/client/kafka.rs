@@ -166,13 +166,13 @@ impl Client {
             let described = self.describe(&partition.topic).await.partitions;
             match described
                 .iter()
-                .find(|of| of.partition_index == partition.index && of.leader_id >= 0)
+                .find(|state| state.partition_index == partition.index && state.leader_id >= 0)
             {
-                Some(of) => drop(self.leaders.insert(
+                Some(state) => drop(self.leaders.insert(
                     partition.clone(),
                     Leader {
-                        broker: of.leader_id,
-                        epoch: of.leader_epoch,
+                        broker: state.leader_id,
+                        epoch: state.leader_epoch,
                     },
                 )),
                 None => back_off().await,

@@ -201,7 +201,10 @@ impl Device {
     }
 
     fn position(&self, ack: Ack) -> Option<usize> {
-        let mut ids = self.outgoing.iter().map(|of| of.publish.packet_id);
+        let mut ids = self
+            .outgoing
+            .iter()
+            .map(|exchange| exchange.publish.packet_id);
         ids.position(|id| id == ack.packet_id).or_else(|| {
             let id = &self.login.id;
             check::fail(
@@ -219,7 +222,7 @@ impl Device {
             if self
                 .outgoing
                 .iter()
-                .all(|of| of.publish.packet_id != self.last_id)
+                .all(|exchange| exchange.publish.packet_id != self.last_id)
             {
                 return self.last_id;
             }

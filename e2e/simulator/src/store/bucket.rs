@@ -77,12 +77,15 @@ impl Bucket {
     /// A broker deletes records only after the leader has read them back.
     pub(super) fn may_be_only_copy(&self, object: &Object) -> bool {
         let batches = object.batches();
-        let has =
-            |batch: &Bytes, text: &str| batch.windows(text.len()).any(|of| of == text.as_bytes());
+        let has = |batch: &Bytes, text: &str| {
+            batch
+                .windows(text.len())
+                .any(|window| window == text.as_bytes())
+        };
         let is_spared = |batch| self.spared.is_some_and(|text| has(batch, text));
         batches
             .iter()
-            .any(|of| self.read_batches.contains(of) || is_spared(of))
+            .any(|batch| self.read_batches.contains(batch) || is_spared(batch))
     }
 
     pub(super) fn has_only_copies(&self) -> bool {

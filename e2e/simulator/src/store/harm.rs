@@ -38,7 +38,12 @@ impl Store {
     pub(crate) async fn lose_everything(&self) -> bool {
         let is_due = || {
             let bucket = self.main.borrow();
-            let has = |content| bucket.objects.values().any(|of| of.content == content);
+            let has = |content| {
+                bucket
+                    .objects
+                    .values()
+                    .any(|object| object.content == content)
+            };
             has(Content::Slab) && has(Content::Manifest)
         };
         self.uploads.until(is_due).await;

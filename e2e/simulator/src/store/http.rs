@@ -49,7 +49,9 @@ impl Request {
             (header.name.to_ascii_lowercase(), value.into_owned())
         };
         let headers: BTreeMap<_, _> = head.headers.iter().map(pair).collect();
-        let body_len = headers.get("content-length").map_or(Ok(0), |of| of.parse());
+        let body_len = headers
+            .get("content-length")
+            .map_or(Ok(0), |length| length.parse());
         let body = bytes[len..].get(..body_len.expect("a length is a number"))?;
         let target = head.path?.trim_start_matches('/');
         let (path, query) = target.split_once('?').unwrap_or((target, ""));

@@ -99,7 +99,10 @@ fn list(bucket: &Bucket, request: &Request) -> Response {
 fn delete(bucket: &mut Bucket, request: &Request) -> Response {
     let body = String::from_utf8_lossy(&request.body);
     let mut entries = String::new();
-    for (key, _) in body.split("<Key>").filter_map(|of| of.split_once("</Key>")) {
+    for (key, _) in body
+        .split("<Key>")
+        .filter_map(|rest| rest.split_once("</Key>"))
+    {
         if let Some(content) = bucket.remove(key) {
             check::count(format!("store: deleted {content:?}"));
         }

@@ -306,5 +306,5 @@ impl Backup<'_> {
 
 fn state_of<'a>(status: &'a Value, name: &str) -> Option<&'a str> {
     let mut named = status["backups"].as_array()?.iter();
-    named.find(|of| of["name"] == name)?["state"].as_str()
+    named.find(|backup| backup["name"] == name)?["state"].as_str()
 }

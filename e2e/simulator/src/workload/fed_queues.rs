@@ -74,7 +74,7 @@ async fn run(world: Rc<World>) {
     let producers = source
         .partitions
         .iter()
-        .map(|of| source.produce(&queue, of));
+        .map(|partition| source.produce(&queue, partition));
     queue.serve(join_all(producers)).await;
     let is_complete = async || ending::missing(&queue).len() as u64 <= skipped(&world).await;
     ending::drain_until(&queue, FEED_WAIT, is_complete).await;

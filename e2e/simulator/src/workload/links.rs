@@ -88,7 +88,7 @@ impl Clusters<'_> {
     async fn link(&self, path: &str, topic: &str, writes: &str) {
         let brokers = self.source.brokers.iter();
         let kafka = json!({
-            "bootstrap": Vec::from_iter(brokers.map(|of| of.address(KAFKA_PORT).to_string())),
+            "bootstrap": Vec::from_iter(brokers.map(|broker| broker.address(KAFKA_PORT).to_string())),
             "topics": {"include": [topic]},
             "groups": {"include": ["linked-*"]},
             "writes": writes,

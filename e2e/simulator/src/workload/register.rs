@@ -78,7 +78,7 @@ impl fmt::Display for Register {
             .0
             .iter()
             .rev()
-            .find_map(|of| Some((of.value, of.done?)));
+            .find_map(|write| Some((write.value, write.done?)));
         let (value, done) = last.unwrap_or_default();
         write!(f, "{value:?} since {done:.3?}")
     }

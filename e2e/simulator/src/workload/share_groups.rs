@@ -123,7 +123,7 @@ impl Scene {
         trace::note("share-groups", format_args!("{shape:?}"));
         let partitions = shape.declare(world).await;
         let cleaning = Rc::new(Cleaning::new(shape.cleanup));
-        let ledger = |of: &Partition| RefCell::new(Ledger::new(of, shape, &cleaning));
+        let ledger = |partition: &Partition| RefCell::new(Ledger::new(partition, shape, &cleaning));
         Self {
             ledgers: partitions.iter().map(ledger).collect(),
             world: Rc::clone(world),
@@ -258,6 +258,6 @@ async fn start_offset(world: &World, group: &str, partition: &Partition) -> Opti
     let answer = admin::try_once(&world.cluster, "GET", &path, &json!(null)).await;
     let answer = answer.ok()?;
     let mut offsets = answer["offsets"].as_array()?.iter();
-    let found = offsets.find(|of| of["partition"] == partition.index)?;
+    let found = offsets.find(|entry| entry["partition"] == partition.index)?;
     found["offset"].as_i64().filter(|offset| *offset >= 0)
 }

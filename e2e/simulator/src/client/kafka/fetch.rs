@@ -195,8 +195,10 @@ fn visible(
             "a read ends at the offset that its answer names",
             "{partition} sent {next} with the end {end}"
         );
-        let begun = aborted.extract_if(.., |of| of.first_offset <= header.last_offset().0);
-        aborting.extend(begun.map(|of| of.producer_id));
+        let begun = aborted.extract_if(.., |transaction| {
+            transaction.first_offset <= header.last_offset().0
+        });
+        aborting.extend(begun.map(|transaction| transaction.producer_id));
         if header.is_control() {
             let is_abort = |key: Bytes| key.ends_with(&[0, 0]);
             if batch

@@ -149,9 +149,12 @@ impl Group {
         let answer = self.call(version, &request, |answer| answer.error_code);
         let topics = answer.await?.topics.into_iter();
         topics
-            .filter(|of| of.name == topic)
-            .flat_map(|of| of.partitions)
-            .map(|of| Error::of(of.error_code).map(|()| (of.partition_index, of.committed_offset)))
+            .filter(|answered| answered.name == topic)
+            .flat_map(|answered| answered.partitions)
+            .map(|partition| {
+                Error::of(partition.error_code)
+                    .map(|()| (partition.partition_index, partition.committed_offset))
+            })
             .collect()
     }
 

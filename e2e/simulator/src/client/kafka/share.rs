@@ -101,8 +101,11 @@ impl ShareMember {
         let data = answer.and_then(|answer| {
             Error::of(answer.error_code)?;
             self.sessions.insert(broker, epoch + 1);
-            let mut all = answer.responses.into_iter().flat_map(|of| of.partitions);
-            Ok(all.find(|of| of.partition_index == index))
+            let mut all = answer
+                .responses
+                .into_iter()
+                .flat_map(|topic| topic.partitions);
+            Ok(all.find(|answered| answered.partition_index == index))
         });
         let (acknowledged, delivered) = match data {
             Ok(Some(data)) => (
@@ -244,7 +247,12 @@ fn deliveries(partition: &Partition, data: share_fetch::PartitionData) -> Vec<De
     let bytes = data.records.into_bytes();
     let mut records = BTreeMap::new();
     for batch in whole_batches(partition, bytes) {
-        records.extend(batch.records().flatten().map(|of| (of.offset.0, of)));
+        records.extend(
+            batch
+                .records()
+                .flatten()
+                .map(|record| (record.offset.0, record)),
+        );
     }
     let acquired = data.acquired_records.iter().flat_map(|run| {
         (run.first_offset..=run.last_offset).map(|offset| (offset, run.delivery_count))

@@ -90,7 +90,7 @@ impl Chain {
     fn has_message(&self, queue: &str, body: &Bytes) -> bool {
         let steps = self.steps.borrow();
         (steps.iter())
-            .any(|(step, _)| matches!(step, Step::Message(at, of) if at == queue && of == body))
+            .any(|(step, _)| matches!(step, Step::Message(at, sent) if at == queue && sent == body))
     }
 
     async fn read_topics(&self, cluster: &Rc<Cluster>, suffix: &str) -> Ends {
@@ -104,7 +104,9 @@ impl Chain {
                 continue;
             }
             let (offsets, records) = client.read_all(&copy, Uncommitted).await;
-            let read = records.iter().map(|of| (of.offset.0, of.value.clone()));
+            let read = records
+                .iter()
+                .map(|record| (record.offset.0, record.value.clone()));
             let expected = (0..offsets.end).zip(written.into_iter().map(Some));
             ensure!(
                 read.eq(expected) && records.len() as i64 == offsets.end,
@@ -124,7 +126,9 @@ impl Chain {
             Step::Topic(partitions) => ends.contains_key(&partitions[0]),
             Step::Record(partition, offset) => ends.get(partition) > Some(offset),
             Step::Queue(name) => queues.contains_key(name),
-            Step::Message(name, body) => queues.get(name).is_some_and(|of| of.contains(body)),
+            Step::Message(name, body) => {
+                queues.get(name).is_some_and(|bodies| bodies.contains(body))
+            }
         };
         let len = steps.iter().take_while(is_held).count();
         let of_all = steps.len();
@@ -148,7 +152,9 @@ impl Chain {
         let mut values = BTreeMap::<_, Vec<_>>::new();
         for (index, (step, _)) in self.steps.borrow().iter().enumerate() {
             match step {
-                Step::Topic(all) => values.extend(all.iter().map(|of| (of.clone(), Vec::new()))),
+                Step::Topic(all) => {
+                    values.extend(all.iter().map(|partition| (partition.clone(), Vec::new())))
+                }
                 Step::Record(at, _) => values.entry(at.clone()).or_default().push(value(index)),
                 Step::Queue(_) | Step::Message(..) => {}
             }

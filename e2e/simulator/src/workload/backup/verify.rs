@@ -84,24 +84,24 @@ impl Report {
     pub(super) fn has_flipped_bit(&self) -> bool {
         self.damage
             .iter()
-            .any(|of| !of.problem.starts_with("missing"))
+            .any(|damage| !damage.problem.starts_with("missing"))
     }
 
     /// A restore passes over the points that were taken during a first upload.
     pub(super) fn is_newest_restorable(&self) -> bool {
-        let newest = self.points.iter().rfind(|of| of.state != "incomplete");
-        newest.is_some_and(|of| of.state == RESTORABLE)
+        let newest = self.points.iter().rfind(|run| run.state != "incomplete");
+        newest.is_some_and(|run| run.state == RESTORABLE)
     }
 
     pub(super) fn has_restorable(&self, name: &str) -> bool {
-        (self.backups.iter()).any(|of| of.name == name && of.state == RESTORABLE)
+        (self.backups.iter()).any(|backup| backup.name == name && backup.state == RESTORABLE)
     }
 
     /// A time within a run of restorable points.
     pub(super) fn draw_time_ms(&self) -> Option<i64> {
         let runs: Vec<_> = (self.points.iter())
-            .filter(|of| of.state == RESTORABLE)
-            .filter_map(|of| of.from_ms.zip(of.to_ms))
+            .filter(|run| run.state == RESTORABLE)
+            .filter_map(|run| run.from_ms.zip(run.to_ms))
             .collect();
         let (from_ms, to_ms) = (!runs.is_empty()).then(|| *random::pick(&runs))?;
         Some(random::within(from_ms as u64..=to_ms as u64) as i64)
@@ -111,6 +111,7 @@ impl Report {
 impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{:?} {:?}", self.points, self.backups)?;
-        (self.damage.iter()).try_for_each(|of| write!(f, "; {} is {}", of.object, of.problem))
+        (self.damage.iter())
+            .try_for_each(|damage| write!(f, "; {} is {}", damage.object, damage.problem))
     }
 }

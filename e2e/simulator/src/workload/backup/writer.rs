@@ -76,7 +76,7 @@ impl Writer<'_> {
     /// A classic queue has only one copy.
     async fn add_queue(&mut self) {
         let mut faults = self.world.scenario.faults.iter();
-        let loses_disks = faults.any(|of| matches!(of.kind, Kind::LostDisk | Kind::OldDisk));
+        let loses_disks = faults.any(|fault| matches!(fault.kind, Kind::LostDisk | Kind::OldDisk));
         let is_classic = !loses_disks && random::one_in(2);
         let arguments = json!({"x-queue-type": if is_classic { "classic" } else { "quorum" }});
         let name = format!("chain-queue-{}", self.publishers.len());

@@ -101,7 +101,7 @@ impl Rewinds<'_> {
             "fence": self.has_members,
         });
         let plan = self.send(&request).await;
-        let moved = |of: &Partition| (of.index, self.after(target, of.index));
+        let moved = |partition: &Partition| (partition.index, self.after(target, partition.index));
         let after: Commits = self.partitions.iter().map(moved).collect();
         ensure!(
             (column(&plan, "from"), column(&plan, "to")) == (self.commits.clone(), after.clone())
@@ -200,6 +200,6 @@ async fn fill(world: &World, partition: &Partition) {
 fn column(plan: &Value, name: &str) -> Commits {
     let partitions = plan["partitions"].as_array().into_iter().flatten();
     partitions
-        .filter_map(|of| Some((of["partition"].as_i64()? as i32, of[name].as_i64()?)))
+        .filter_map(|entry| Some((entry["partition"].as_i64()? as i32, entry[name].as_i64()?)))
         .collect()
 }

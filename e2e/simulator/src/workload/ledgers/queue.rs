@@ -124,7 +124,10 @@ impl Consumer<'_> {
                 "a consumer gets only the versions that it accepts",
                 "event {number} of {NAME}"
             );
-            let settlements = message.deliveries.iter().filter_map(|of| of.settled);
+            let settlements = message
+                .deliveries
+                .iter()
+                .filter_map(|delivery| delivery.settled);
             let rejects = settlements.filter(|(how, _)| *how == Settlement::Reject);
             ensure!(
                 !self.is_external || message.deliveries.len() <= 1 + rejects.count(),

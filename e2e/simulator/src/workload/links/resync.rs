@@ -123,7 +123,7 @@ impl Resyncs<'_> {
         let value = Bytes::from(id.to_string());
         let mut source = Client::new(&self.clusters.source, "reader");
         let original = self.read(&mut source).await;
-        if !original.iter().any(|(_, of)| *of == value) {
+        if !original.iter().any(|(_, stored)| *stored == value) {
             let mut batch = Builder::new(Offset(0));
             batch.push(time::wall_ms(), None, Some(&value));
             let batch = batch.build().expect("it has a record");
@@ -137,7 +137,7 @@ impl Resyncs<'_> {
     async fn read(&self, client: &mut Client) -> Vec<(i64, Bytes)> {
         let read = time::timeout(READ_TIME_MAX, client.read_all(&self.partition, Uncommitted));
         let records = read.await.into_iter().flat_map(|(_, records)| records);
-        Vec::from_iter(records.map(|of| (of.offset.0, of.value.unwrap_or_default())))
+        Vec::from_iter(records.map(|record| (record.offset.0, record.value.unwrap_or_default())))
     }
 
     /// Asks as a member does when it starts. Without an offset, that member could skip records.
@@ -163,7 +163,9 @@ impl Resyncs<'_> {
             ..Default::default()
         };
         let version = random::within(2..=7) as i16;
-        let answer = group.call(version, &request, |of| of.error_code).await?;
+        let answer = group
+            .call(version, &request, |answer| answer.error_code)
+            .await?;
         let found = &answer.topics[0].partitions[0];
         Error::of(found.error_code).map(|()| found.committed_offset)
     }

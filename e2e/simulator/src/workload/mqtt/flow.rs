@@ -71,10 +71,11 @@ impl Flow {
         check::count(format!("mqtt: delivery with QoS {}", self.qos.number()));
         messages[at].deliveries += 1;
         let sent = messages[at].sent;
-        let is_before = |of: &Message| of.is_ordered && of.promised.is_some_and(|at| at <= sent);
+        let is_before =
+            |other: &Message| other.is_ordered && other.promised.is_some_and(|at| at <= sent);
         let missing = messages
             .iter()
-            .position(|of| of.deliveries == 0 && is_before(of));
+            .position(|other| other.deliveries == 0 && is_before(other));
         ensure!(
             self.is_shared || missing.is_none(),
             "a session gets the acknowledged messages in order",
@@ -84,7 +85,7 @@ impl Flow {
 
     /// The first promised message that has not arrived.
     pub(super) fn missing(&self) -> Option<usize> {
-        let is_missing = |of: &Message| of.promised.is_some() && of.deliveries == 0;
+        let is_missing = |message: &Message| message.promised.is_some() && message.deliveries == 0;
         self.messages.borrow().iter().position(is_missing)
     }
 

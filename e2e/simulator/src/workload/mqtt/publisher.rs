@@ -141,6 +141,6 @@ impl Server {
             || self
                 .process
                 .upgrade()
-                .is_none_or(|of| of.status().is_some())
+                .is_none_or(|process| process.status().is_some())
     }
 }

@@ -112,8 +112,12 @@ async fn look(broker: &Broker, registers: &Registers) -> Result<(), Closed> {
             messages.push(message);
         }
     }
-    let pair = |of: &Publish| (of.topic.to_string(), number(&of.payload));
-    let values = messages.iter().filter(|of| of.retain).map(pair).collect();
+    let pair = |message: &Publish| (message.topic.to_string(), number(&message.payload));
+    let values = messages
+        .iter()
+        .filter(|message| message.retain)
+        .map(pair)
+        .collect();
     compare(registers, began, &values, &broker.host.name);
     device.disconnect().await;
     Ok(())

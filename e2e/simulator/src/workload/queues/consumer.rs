@@ -231,15 +231,15 @@ impl Consumer<'_> {
             "{} has {depth} ready messages",
             shape.name
         );
-        let of = &mut self.queue.history.borrow_mut().subscriptions[self.subscription];
-        let has_same_home = match &of.home {
+        let subscription = &mut self.queue.history.borrow_mut().subscriptions[self.subscription];
+        let has_same_home = match &subscription.home {
             Some(process) => process.status().is_none(),
             None => self.queue.home.is_none(),
         };
-        if time::now() - of.proven_until < gap_max(&self.queue.world) && has_same_home {
-            of.proven_until = sent_at;
+        if time::now() - subscription.proven_until < gap_max(&self.queue.world) && has_same_home {
+            subscription.proven_until = sent_at;
         }
-        of.answered_until = sent_at;
+        subscription.answered_until = sent_at;
         Ok(())
     }
 }

@@ -52,7 +52,7 @@ pub(crate) async fn drain_until(
         consumer::subscribe(queue, &Habits::RELIABLE).await;
         letters::read(queue).await;
         let state = admin::get(&queue.world.cluster, &path).await;
-        if state["ready"].is_null() || COUNTS.iter().any(|of| state[of].as_u64() > Some(0)) {
+        if state["ready"].is_null() || COUNTS.iter().any(|count| state[count].as_u64() > Some(0)) {
             busy_at = time::now();
         } else if is_complete().await || time::now() > busy_at + wait {
             return;
@@ -75,7 +75,11 @@ pub(crate) async fn account(queue: &Queue) {
     let counted = counted_drops(queue).await;
     let history = queue.history.borrow();
     let mut processes = history.first_processes.iter();
-    let has_restart = processes.any(|first| first.as_ref().is_none_or(|of| of.status().is_some()));
+    let has_restart = processes.any(|first| {
+        first
+            .as_ref()
+            .is_none_or(|process| process.status().is_some())
+    });
     if missing.len() as u64 <= counted {
         check::count("queues: counted drop");
     } else if has_restart || queue.shape.is_converted {
@@ -99,7 +103,8 @@ pub(crate) fn missing(queue: &Queue) -> Vec<usize> {
         message.has(Settlement::Ack) || !message.letters.is_empty() || is_dropped
     };
     let messages = history.messages.iter().enumerate();
-    let owed = messages.filter(|(_, of)| of.confirmed_at.is_some() && !has_ended(of));
+    let owed =
+        messages.filter(|(_, message)| message.confirmed_at.is_some() && !has_ended(message));
     owed.map(|(number, _)| number).collect()
 }
 

@@ -99,7 +99,7 @@ impl History {
                 .cluster
                 .brokers
                 .iter()
-                .map(|of| of.process())
+                .map(|broker| broker.process())
                 .collect(),
             numbers: BTreeMap::new(),
             gap_max: super::consumer::gap_max(world),
@@ -127,16 +127,20 @@ impl History {
     }
 
     pub(crate) fn holds<'a>(&'a self, message: &'a Message) -> impl Iterator<Item = Hold<'a>> {
-        message.deliveries.iter().filter_map(|of| self.hold(of))
+        message
+            .deliveries
+            .iter()
+            .filter_map(|delivery| self.hold(delivery))
     }
 
     pub(crate) fn hold<'a>(&self, delivery: &'a Delivery) -> Option<Hold<'a>> {
         let (settlement, until) = delivery.settled?;
-        let of = &self.subscriptions[delivery.subscription];
+        let subscription = &self.subscriptions[delivery.subscription];
         let is_taken_back = (self.conversion.as_ref()).is_some_and(|conversion| {
-            of.began_at < conversion.end && of.proven_until + self.gap_max > conversion.start
+            subscription.began_at < conversion.end
+                && subscription.proven_until + self.gap_max > conversion.start
         });
-        (until <= of.proven_until && !is_taken_back).then_some(Hold {
+        (until <= subscription.proven_until && !is_taken_back).then_some(Hold {
             delivery,
             settlement,
             until,
@@ -145,7 +149,7 @@ impl History {
 
     /// A classic queue syncs no settlement, so its next process may not know of one.
     pub(crate) fn have_one_host(&self, one: &Delivery, other: &Delivery) -> bool {
-        let home = |of: &Delivery| self.subscriptions[of.subscription].home.as_ref();
+        let home = |delivery: &Delivery| self.subscriptions[delivery.subscription].home.as_ref();
         home(one).map(Rc::as_ptr) == home(other).map(Rc::as_ptr)
     }
 }
@@ -153,7 +157,10 @@ impl History {
 impl Message {
     /// A consumer has sent this settlement. It may have been lost.
     pub(crate) fn has(&self, settlement: Settlement) -> bool {
-        let mut sent = self.deliveries.iter().filter_map(|of| of.settled);
+        let mut sent = self
+            .deliveries
+            .iter()
+            .filter_map(|delivery| delivery.settled);
         sent.any(|(sent, _)| sent == settlement)
     }
 }

@@ -94,7 +94,10 @@ impl Judge<'_> {
     }
 
     fn flags(&self, name: &str, message: &Message) {
-        let mut fresh = message.deliveries.iter().filter(|of| !of.is_redelivered);
+        let mut fresh = message
+            .deliveries
+            .iter()
+            .filter(|delivery| !delivery.is_redelivered);
         if let (Some(first), Some(second)) = (fresh.next(), fresh.next()) {
             match self.queue.has_lost_disk() {
                 true => check::excuse(&OLD_DISK),
@@ -233,8 +236,9 @@ impl Judge<'_> {
             };
             for (later, next) in followers {
                 let mut deliveries = next.deliveries.iter();
-                if let Some(early) = deliveries.find(|of| {
-                    of.seen_at < last.until && self.history.have_one_host(of, last.delivery)
+                if let Some(early) = deliveries.find(|delivery| {
+                    delivery.seen_at < last.until
+                        && self.history.have_one_host(delivery, last.delivery)
                 }) {
                     let (name, held) = (&self.shape.name, last.delivery);
                     check::fail(

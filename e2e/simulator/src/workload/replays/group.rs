@@ -127,13 +127,15 @@ impl Letters<'_> {
 
     fn take(&mut self, action: Action, key: Option<usize>, limit: Option<usize>) -> Vec<usize> {
         let all = self.letters.iter_mut().enumerate();
-        all.filter(|(_, of)| of.taken_by.is_none() && key.is_none_or(|key| key == of.key))
-            .take(limit.unwrap_or(usize::MAX))
-            .map(|(number, letter)| {
-                letter.taken_by = Some(action);
-                number
-            })
-            .collect()
+        all.filter(|(_, letter)| {
+            letter.taken_by.is_none() && key.is_none_or(|key| key == letter.key)
+        })
+        .take(limit.unwrap_or(usize::MAX))
+        .map(|(number, letter)| {
+            letter.taken_by = Some(action);
+            number
+        })
+        .collect()
     }
 
     /// Returns when the failure is a dead letter.
@@ -199,7 +201,8 @@ impl Letters<'_> {
 
     fn compare(&self, mut found: Vec<usize>, taken_by: Option<Action>, rule: &'static str) {
         let all = 0..self.letters.len();
-        let expected = Vec::from_iter(all.filter(|of| self.letters[*of].taken_by == taken_by));
+        let expected =
+            Vec::from_iter(all.filter(|index| self.letters[*index].taken_by == taken_by));
         found.sort_unstable();
         ensure!(
             found == expected,

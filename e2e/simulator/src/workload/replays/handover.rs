@@ -17,7 +17,8 @@ pub(super) async fn prepare(cluster: &Cluster, topic: &str) {
         replicas.sort_by_key(|id| *id == state["leader"]);
         json!({"topic": topic, "partition": state["partition"], "replicas": replicas})
     };
-    let resting = states.filter(|of| of["adding"] == json!([]) && of["removing"] == json!([]));
+    let resting =
+        states.filter(|state| state["adding"] == json!([]) && state["removing"] == json!([]));
     let moves = json!({"moves": Vec::from_iter(resting.map(reorder))});
     let _ = admin::try_once(cluster, "POST", "/v1/partitions/moves", &moves).await;
 }

@@ -73,8 +73,8 @@ impl Cleaning {
             Cleanup::Retention => Some(self.due(entry)),
             Cleanup::Compaction => later
                 .iter()
-                .find(|of| of.key == entry.key)
-                .map(|of| of.made),
+                .find(|later| later.key == entry.key)
+                .map(|later| later.made),
         };
         removable.is_some_and(|since| since < self.full_until.get())
     }

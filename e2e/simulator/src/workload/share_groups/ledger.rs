@@ -121,9 +121,9 @@ impl Ledger {
             self.check_retry(delivery, release)?;
         }
         let mut later = self.entries[offset as usize + 1..].iter();
-        match later
-            .find(|of| of.key == entry.key && of.first_delivered.is_some_and(|at| at <= asked))
-        {
+        match later.find(|other| {
+            other.key == entry.key && other.first_delivered.is_some_and(|at| at <= asked)
+        }) {
             Some(later) if self.shape.is_ordered => {
                 self.breach("a key keeps its order", delivery, later)
             }

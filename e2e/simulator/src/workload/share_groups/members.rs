@@ -90,7 +90,7 @@ impl Worker<'_> {
             }
             let judged: Vec<_> = deliveries
                 .into_iter()
-                .map(|of| self.judge(index, of))
+                .map(|delivery| self.judge(index, delivery))
                 .collect();
             if random::one_in(3) {
                 let sent = time::now();
@@ -111,7 +111,11 @@ impl Worker<'_> {
         answered.set(answered.get() + u64::from(deliveries.is_ok()));
         let deliveries = deliveries.unwrap_or_default();
         if !deliveries.is_empty() {
-            let counts = Vec::from_iter(deliveries.iter().map(|of| (of.offset, of.count)));
+            let counts = Vec::from_iter(
+                deliveries
+                    .iter()
+                    .map(|delivery| (delivery.offset, delivery.count)),
+            );
             self.note(place, format_args!("delivers {counts:?}"));
         }
         self.check(place, &deliveries, sent).await;
@@ -123,14 +127,14 @@ impl Worker<'_> {
         let first_breach = |asked| {
             deliveries
                 .iter()
-                .find_map(|of| ledger.borrow().check(of, asked).err())
+                .find_map(|delivery| ledger.borrow().check(delivery, asked).err())
         };
         let breach = first_breach(sent);
         let is_recent =
             breach.is_some() && first_breach(self.scene.staleness.horizon(place.0)).is_none();
         deliveries
             .iter()
-            .for_each(|of| ledger.borrow_mut().deliver(of));
+            .for_each(|delivery| ledger.borrow_mut().deliver(delivery));
         match breach {
             None => {}
             Some(_) if is_recent && self.has_successor(place).await => {

@@ -206,7 +206,9 @@ impl Log<'_> {
         let mut client = Client::new(self.cluster, "reader");
         let (_, records) = client.read_all(&self.partition, Uncommitted).await;
         let is_lacking = |value: &&Bytes| {
-            let found = records.iter().filter(|of| of.value.as_ref() == Some(value));
+            let found = records
+                .iter()
+                .filter(|record| record.value.as_ref() == Some(value));
             let offsets = Vec::from_iter(found.map(|record| record.offset.0));
             let rule = "a tiered record is delivered once";
             ensure!(offsets.len() <= 1, rule, "{value:?} is at {offsets:?}");
