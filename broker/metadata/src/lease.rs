@@ -21,12 +21,14 @@ use model::BrokerId;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until, timeout};
 
-use super::{Handle, Keeper, applied};
+use super::{Handle, Keeper, Unavailable, applied};
 
 pub(super) const LEASE: Duration = Duration::from_secs(1);
 const RENEW_INTERVAL: Duration = Duration::from_millis(250);
 /// Periods of [`LEASE`] without a renewal after which the broker is cut off. A pause of the process counts as one.
 const CUT_OFF_AFTER: u32 = 5;
+/// A broker that has never held a lease does not count as cut off, so a change needs this bound.
+const CHANGE_WAIT: Duration = Duration::from_secs(20);
 
 /// Whether this broker's image has every declare that was answered before a given moment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -93,6 +95,13 @@ impl Handle {
         let known = lease.wait_for(|lease| lease.freshness(at) != Freshness::Behind);
         let known = known.await;
         known.is_ok_and(|lease| lease.freshness(at) == Freshness::Current)
+    }
+
+    /// Precedes a change that is decided from the image. With an old image, a deletion would miss an object that exists,
+    /// and an update would be skipped as one that changes nothing.
+    pub async fn prepare_change(&self) -> Result<(), Unavailable> {
+        let is_current = timeout(CHANGE_WAIT, self.await_freshness(Instant::now())).await;
+        (is_current == Ok(true)).then_some(()).ok_or(Unavailable)
     }
 }
 

@@ -16,8 +16,7 @@ use crate::streams;
 /// Lets `guest` in.
 const GUEST: &str = "millrace.amqp.guest.loopback=true";
 
-/// Asks one broker; what it answers, `null` when that is nothing.
-async fn ask(cluster: &Cluster, broker: usize, request: &str, body: Value) -> Value {
+async fn send(cluster: &Cluster, broker: usize, request: &str, body: Value) -> reqwest::Response {
     let (method, path) = request.split_once(' ').unwrap();
     let url = format!("http://{}/api{path}", cluster.management(broker));
     let http = api::http::builder(&Default::default())
@@ -31,10 +30,15 @@ async fn ask(cluster: &Cluster, broker: usize, request: &str, body: Value) -> Va
         .basic_auth("guest", Some("guest"))
         .header("X-Reason", "moving on")
         .json(&body);
-    let response = timeout(LONG, request.send()).await.unwrap().unwrap();
+    timeout(LONG, request.send()).await.unwrap().unwrap()
+}
+
+/// Asks one broker; what it answers, `null` when that is nothing.
+async fn ask(cluster: &Cluster, broker: usize, request: &str, body: Value) -> Value {
+    let response = send(cluster, broker, request, body).await;
     let status = response.status();
     let text = response.text().await.unwrap();
-    assert!(status.is_success(), "{path}: {status} {text}");
+    assert!(status.is_success(), "{request}: {status} {text}");
     serde_json::from_str(&text).unwrap_or_default()
 }
 
@@ -176,4 +180,29 @@ async fn definitions_of_a_file_are_there_once_the_cluster_is() {
             shop.is_some_and(|shop| shop.queues.contains_key("orders"))
         })
         .await;
+}
+
+/// The other brokers may have the object, so 404 would be a wrong answer.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_broker_that_is_cut_off_refuses_a_deletion() {
+    let mut cluster = Cluster::start_with(3, &[1, 2], &[GUEST]).await;
+    ask(&cluster, 0, "PUT /vhosts/kept", json!({})).await;
+    cluster.kill_broker(1);
+    cluster.kill_broker(2);
+    let beyond_the_lease = tokio::time::Instant::now() + Duration::from_secs(2);
+    let is_current = timeout(LONG, cluster.metadata(0).await_freshness(beyond_the_lease));
+    assert!(!is_current.await.unwrap());
+
+    for request in [
+        "DELETE /users/unknown",
+        "DELETE /vhosts/unknown",
+        "DELETE /policies/kept/unknown",
+        "DELETE /queues/%2F/unknown",
+        "POST /users/bulk-delete",
+    ] {
+        let response = send(&cluster, 0, request, json!({"users": ["unknown"]})).await;
+        assert_eq!(response.status(), 503, "{request}");
+    }
+    let vhost = ask(&cluster, 0, "GET /vhosts/kept", Value::Null).await;
+    assert_eq!(vhost["name"], "kept");
 }

@@ -136,6 +136,14 @@ impl Client {
         }
     }
 
+    /// Precedes a removal, which succeeds if its object is absent. An old image may lack an object that exists.
+    async fn confirm_absence(&self, is_present: bool) -> Result<(), Error> {
+        if !is_present {
+            Box::pin(self.front.metadata.prepare_change()).await?;
+        }
+        Ok(())
+    }
+
     /// The queue named `name`, if this connection may use it.
     pub fn queue(&self, name: &str) -> Result<Arc<Queue>, Error> {
         let vhost = self.vhost();
@@ -241,6 +249,8 @@ pub async fn bind(client: &Client, request: BindingRequest) -> Result<(), Error>
 /// Removes a binding; one that is not there, or whose ends are not there, is fine, whoever owns the queue.
 pub async fn unbind(client: &Client, request: BindingRequest) -> Result<(), Error> {
     client.access.note_binding(&request, false);
+    let is_present = request.is_met(&client.vhost());
+    client.confirm_absence(is_present).await?;
     match check_ends(client, &request) {
         Ok(_) => {}
         Err(Error::NoQueue { .. } | Error::NoExchange { .. }) => return Ok(()),

@@ -1,15 +1,11 @@
 //! Holds a change back until this broker knows every change that was answered before it.
-//!
-//! Handlers read the image first. With an old one, a deletion would answer 404 for an object that exists, and a PUT would skip a change.
 
 use axum::extract::{Request, State};
 use axum::http::Method;
 use axum::middleware::Next;
 use axum::response::Response;
-use broker_metadata::Unavailable;
-use tokio::time::{Instant, timeout};
 
-use super::{Api, Failure, SUBMIT_TIMEOUT};
+use super::{Api, Failure};
 
 pub(super) async fn await_metadata(
     State(api): State<Api>,
@@ -22,10 +18,7 @@ pub(super) async fn await_metadata(
         _ => false,
     };
     if is_change {
-        let is_fresh = api.parts.metadata.await_freshness(Instant::now());
-        if timeout(SUBMIT_TIMEOUT, is_fresh).await != Ok(true) {
-            return Err(Unavailable.into());
-        }
+        api.parts.metadata.prepare_change().await?;
     }
     Ok(next.run(request).await)
 }

@@ -27,6 +27,7 @@ mod declared;
 pub mod definition;
 mod exchange;
 mod failure;
+mod fresh;
 mod grantee;
 mod health;
 mod limit;
@@ -113,9 +114,7 @@ pub fn serve(
         let security = api.front.security.clone();
         let audited = axum::middleware::from_fn_with_state(security.clone(), audit::record);
         let console = api.console.clone();
-        let router = console.merge(without_trailing_slash(
-            routes().layer(audited).with_state(api),
-        ));
+        let router = console.merge(without_trailing_slash(api.router().layer(audited)));
         server::serve(listeners, router, config, &security, stop).await;
     })
 }
@@ -201,9 +200,10 @@ impl Api {
         Self { shovels, ..self }
     }
 
-    /// For requests of the console, which carry a [`broker_auth::SessionLogin`]. The console writes their audit lines.
+    /// Without audit lines. The console calls it with a [`broker_auth::SessionLogin`], and writes its own.
     pub fn router(&self) -> Router {
-        routes().with_state(self.clone())
+        let fresh = axum::middleware::from_fn_with_state(self.clone(), fresh::await_metadata);
+        routes().layer(fresh).with_state(self.clone())
     }
 
     /// Serves the routes of the console on the same listeners.

@@ -262,10 +262,6 @@ async fn delete_many(
 
 /// With its connections.
 async fn remove(api: &Api, name: String) -> Result<(), Failure> {
-    // A broker that is behind would answer 404 for a new user, who would keep its rights.
-    if !api.front.security.is_current().await {
-        return Err(broker_metadata::Unavailable.into());
-    }
     if find(api, &name).await.is_none() {
         return Err(Failure::not_found());
     }

@@ -69,7 +69,6 @@ pub async fn delete(client: &Client, delete: &exchange::Delete) -> Result<(), Er
     if name.is_empty() {
         return Err(Error::DefaultExchange);
     }
-    let vhost = client.vhost();
     if name.starts_with("amq.") {
         return Err(Error::SystemExchange {
             name,
@@ -77,6 +76,9 @@ pub async fn delete(client: &Client, delete: &exchange::Delete) -> Result<(), Er
         });
     }
     client.may(Action::Configure, Resource::Exchange(&name))?;
+    let is_present = client.vhost().exchanges.contains_key(name.as_str());
+    client.confirm_absence(is_present).await?;
+    let vhost = client.vhost();
     if !vhost.exchanges.contains_key(name.as_str()) {
         return Ok(());
     }

@@ -43,6 +43,8 @@ pub async fn delete(
     if_empty: bool,
 ) -> Result<u64, Error> {
     client.may(Action::Configure, Resource::Queue(name))?;
+    let is_present = client.vhost().queues.contains_key(name);
+    client.confirm_absence(is_present).await?;
     let queue = match client.queue(name) {
         Ok(queue) => queue,
         Err(Error::NoQueue { .. }) => return Ok(0),
