@@ -106,6 +106,14 @@ impl Contact {
         is_lost(self.this, &voters, &alive, uninformed, in_sync)
     }
 
+    /// Whether this broker hears the voters after an absence, and may not yet know what they have decided meanwhile.
+    pub fn is_catching_up(&self) -> bool {
+        let lease = self.lease.borrow();
+        lease.was_ever_held()
+            && lease.freshness(Instant::now()) != Freshness::Current
+            && self.has_majority()
+    }
+
     /// Whether this broker would be told of a new leader: it hears a majority of the voters, of which it may
     /// be one, and has not been following a leader of them for long that it does not hear.
     pub fn is_informed(&self) -> bool {

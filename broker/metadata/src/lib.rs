@@ -98,6 +98,12 @@ pub struct Unavailable;
 #[derive(Clone)]
 pub struct Handle(Arc<Inner>);
 
+impl std::fmt::Debug for Handle {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_tuple("Handle").field(&self.0.this).finish()
+    }
+}
+
 /// Who may carry a command into the log.
 enum Through {
     Leader,

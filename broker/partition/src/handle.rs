@@ -154,6 +154,7 @@ pub(super) struct Shared {
     /// All of it.
     pub room_max: u32,
     pub contact: Contact,
+    pub metadata: broker_metadata::Handle,
     pub space: super::space::Space,
 }
 
@@ -359,14 +360,19 @@ impl Handle {
             Box::pin(self.note_versions(epoch)).await;
         }
         match answer {
-            // These errors end a producer. The batches that this log lacks may be in that of a successor.
+            // These errors end a producer. The batches that this log lacks may be in that of an unknown successor.
             Err(
                 AppendError::OutOfOrderSequence { .. }
                 | AppendError::NotInTransaction
                 | AppendError::TransactionOpen,
-            ) if self.is_cut_off() => Err(AppendError::CutOff),
+            ) if !Box::pin(self.still_leads(epoch)).await => Err(AppendError::CutOff),
             answer => answer,
         }
+    }
+
+    /// Asks the quorum. A broker that has just returned hears the others, and does not yet know what they have decided.
+    async fn still_leads(&self, epoch: Epoch) -> bool {
+        !self.is_cut_off() && (self.0.metadata.leadership().await).covers(self.0.partition, epoch)
     }
 
     /// Reads whole batches. Never waits for appends, but may wait for the disk: see
@@ -435,6 +441,11 @@ impl Handle {
     pub fn is_cut_off(&self) -> bool {
         let now = self.0.snapshot.read().clone();
         self.is_cut_off_as(&now)
+    }
+
+    /// Whether a successor that this broker has not heard of may have later records.
+    pub fn may_lack_end(&self) -> bool {
+        self.is_cut_off() || self.0.contact.is_catching_up()
     }
 
     fn is_cut_off_as(&self, now: &Snapshot) -> bool {

@@ -143,6 +143,10 @@ impl Cursor {
     ) -> Result<Fetched, Error> {
         let rules = &settings.rules;
         self.refresh()?;
+        // A successor's members may have finished the records that look available here.
+        if self.replica.is_cut_off() {
+            return Err(Error::NotLeader);
+        }
         match self.hosted.look(|partition| partition.holds(rules)) {
             None => return Ok(Fetched::default()),
             Some(true) => return self.acquire_held(member, settings, budget).await,

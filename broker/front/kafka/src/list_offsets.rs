@@ -39,6 +39,11 @@ impl Serve for Request {
     async fn serve(self, call: Call) -> Answer<Response> {
         let mut asked = self.topics.iter().flat_map(|topic| &topic.partitions);
         let contact = call.front.metadata.contact();
+        if contact.is_catching_up() {
+            // A short lapse of the lease must not send the client elsewhere.
+            let now = tokio::time::Instant::now();
+            Box::pin(call.front.metadata.await_freshness(now)).await;
+        }
         let response = if asked.any(is_by_time) {
             let searched = Box::pin(Searched::of(&self, &call.front)).await;
             // Looking for a time reads indexes and batches, and may inflate one.
@@ -118,7 +123,7 @@ fn find(
         .map_err(|missing| missing.code)?;
     let status = replicas::leading(&replica, asked.current_leader_epoch)?;
     // Where the log ends is for its leader to say, which may be another by now.
-    if !matches!(asked.timestamp, special::EARLIEST) && replica.is_cut_off() {
+    if !matches!(asked.timestamp, special::EARLIEST) && replica.may_lack_end() {
         return Err(ErrorCode::NotLeaderOrFollower);
     }
     let supported = |(timestamp, from): (i64, i16)| asked.timestamp == timestamp && version >= from;

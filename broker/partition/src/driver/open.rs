@@ -110,6 +110,7 @@ impl Hosted {
             room: context.room.clone(),
             room_max: u32::try_from(context.config.queue_bytes_max).unwrap_or(u32::MAX),
             contact: context.proposals.metadata.contact(),
+            metadata: context.proposals.metadata.clone(),
         });
         Ok(Self {
             context: context.clone(),

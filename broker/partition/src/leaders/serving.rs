@@ -262,7 +262,7 @@ async fn delete(replica: &Handle, before: Offset) -> Answer {
 /// `None` while this replica cannot say where the partition ends.
 fn ends(replica: &Handle) -> Option<Ends> {
     let status = replica.status();
-    let knows = status.role == Role::Leader && status.watermark_settled && !replica.is_cut_off();
+    let knows = status.role == Role::Leader && status.watermark_settled && !replica.may_lack_end();
     knows.then_some(Ends {
         start: status.log_start,
         end: status.last_stable_offset,
