@@ -155,6 +155,7 @@ impl Local {
         let upto = log_start.min(high_watermark).min(self.log.end_offset());
         self.leader_start = upto;
         if upto > self.log.start_offset() && self.awaited_start().is_none() {
+            self.keep_producers(upto);
             self.log.delete_before(upto)?;
         }
         self.machine.copied(self.ends(), high_watermark);
@@ -229,6 +230,7 @@ impl Local {
     /// Empties the log. The next record gets the offset `start`.
     pub(crate) fn start_over(&mut self, start: Offset, now_ms: i64) -> Result<(), Error> {
         producers::forget(&self.directory);
+        self.producers_kept_to = Offset(0);
         self.watermarks.cut(self.partition, start);
         self.delivering.cut(start);
         self.holding.forget(&self.directory)?;

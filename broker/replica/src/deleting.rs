@@ -28,6 +28,7 @@ impl Local {
         let before = self.start_after_deletion(before)?;
         // The start of a tiered log moves through the metadata.
         let before = self.tier.map_or(before, |tier| before.min(tier.start));
+        self.keep_producers(before);
         self.log
             .delete_before(before)
             .map_err(NotDeleted::Storage)?;

@@ -112,6 +112,8 @@ pub struct Local {
     pub(crate) warm_since_ms: Option<i64>,
     /// Bytes synced since the producers were last written down: a start after a crash reads them.
     pub(crate) uncounted_bytes: u64,
+    /// The end of the file that [`Self::keep_producers`] last wrote.
+    pub(crate) producers_kept_to: Offset,
     /// End of the log at the last [`Self::sweep`] that found it grown.
     pub(crate) swept_at: Offset,
     pub(crate) watermarks: Arc<Watermarks>,

@@ -99,6 +99,7 @@ impl Opening<'_> {
             partition,
             directory,
             uncounted_bytes: counted.bytes,
+            producers_kept_to: Offset(0),
             swept_at: ends.end,
             watermark_at: machine.high_watermark(),
             watermarks,

@@ -51,7 +51,10 @@ impl Local {
     /// As [`commitlog::Log::delete_before`].
     pub fn follow_start(&mut self, checked: Offset) -> Result<(), Error> {
         match self.awaited_start().map(|start| start.min(checked)) {
-            Some(start) if start > self.log.start_offset() => self.log.delete_before(start),
+            Some(start) if start > self.log.start_offset() => {
+                self.keep_producers(start);
+                self.log.delete_before(start)
+            }
             _ => Ok(()),
         }
     }
@@ -74,6 +77,7 @@ impl Local {
         let rest = log.delete_before(deleted);
         if self.log.start_offset() > start {
             self.machine.deleted_before(self.log.start_offset());
+            self.keep_producers(self.log.start_offset());
             self.store_producers();
         }
         hidden.and(expired).and(rest)

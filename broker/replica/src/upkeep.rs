@@ -44,6 +44,7 @@ impl Local {
             Ok(start) => {
                 if let Some(start) = start {
                     self.machine.deleted_before(start);
+                    self.keep_producers(start);
                 }
                 if let Err(error) = self.aborted.trim(self.log.start_offset()) {
                     tracing::warn!(partition = %self.partition, %error, "the index of aborted transactions was not trimmed");
@@ -73,6 +74,18 @@ impl Local {
         {
             producers.store(OWN);
             self.uncounted_bytes = 0;
+        }
+    }
+
+    /// Accompanies each move of the log's start. Opening ignores a file that ends below the start, and cannot count
+    /// deleted batches. It writes one file each time that the start passes the end of the last such file.
+    pub(crate) fn keep_producers(&mut self, start: Offset) {
+        if start > self.producers_kept_to
+            && !self.machine.producers().is_empty()
+            && let Some(producers) = self.snapshot()
+        {
+            producers.store(OWN);
+            (self.uncounted_bytes, self.producers_kept_to) = (0, self.log.end_offset());
         }
     }
 
@@ -118,6 +131,7 @@ impl Local {
         let counted = producers::recount(&self.directory, &self.reader, &self.aborted, watermark)?;
         self.uncounted_bytes = counted.bytes;
         self.counted_from = counted.from;
+        self.producers_kept_to = Offset(0);
         Ok(counted.producers)
     }
 }

@@ -254,3 +254,13 @@ fn a_follower_forgets_the_producers_of_a_tail_that_its_leader_cannot_compare() {
         assert_eq!(local.lacks_producers().map(|of| of.1), lacks_below);
     }
 }
+
+#[test]
+fn the_producers_of_batches_that_retention_has_deleted_survive_a_crash() {
+    let directory = tempfile::tempdir().unwrap();
+    let mut local = filled(directory.path(), 6);
+    local.sweep(0, 0, 0);
+    assert!(local.log.start_offset() > Offset(0));
+    drop(local);
+    assert_eq!(follower(directory.path()).machine.producers().len(), 6);
+}
