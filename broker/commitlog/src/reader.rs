@@ -94,7 +94,7 @@ impl Reader {
         self.shared.bytes.load(Ordering::Relaxed)
     }
 
-    /// The bytes of the batches in `range`, as exactly as the sparse index tells.
+    /// The bytes of the batches in `range`. It reads the headers of one index interval for an end inside a segment.
     ///
     /// # Errors
     /// [`Error::Io`].
@@ -105,7 +105,7 @@ impl Reader {
             let position = |offset: Offset| match offset {
                 _ if offset <= segment.base => Ok(0),
                 _ if offset >= end => Ok(segment.size()),
-                _ => segment.position_before(offset),
+                _ => scan::position_of(&segment, offset),
             };
             bytes += position(range.end)?.saturating_sub(position(range.start)?);
         }

@@ -168,6 +168,17 @@ pub(crate) fn batches_by(
     })
 }
 
+/// Where the batch with `offset` begins, or the first one after it. A damaged header ends the search.
+pub(crate) fn position_of(segment: &Arc<Segment>, offset: model::Offset) -> Result<u64, Error> {
+    let mut position = segment.position_before(offset)?;
+    while let Some(header) = header_at(segment, position)?
+        && header.last_offset() < offset
+    {
+        position += header.size_bytes() as u64;
+    }
+    Ok(position)
+}
+
 /// As [`batches`], for callers that only want headers.
 pub(crate) fn headers(
     segment: &Arc<Segment>,

@@ -164,3 +164,19 @@ fn an_active_segment_is_deleted_on_a_disk_without_a_free_block() {
     assert_eq!(log.apply_retention(1_000, end).unwrap(), Some(end));
     write("in the room that was made", 1 << 20).unwrap();
 }
+
+#[test]
+fn the_size_of_a_range_does_not_depend_on_the_index() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut log = open(dir.path(), Config::default());
+    for offset in 0..10 {
+        log.append(&[one(offset, 0, 1000)]).unwrap();
+    }
+    let each = log.reader().size_bytes() / 10;
+    let bytes = |from, to| {
+        log.reader()
+            .bytes_between(Offset(from)..Offset(to))
+            .unwrap()
+    };
+    assert_eq!((bytes(7, 10), bytes(2, 6)), (3 * each, 4 * each));
+}
