@@ -193,7 +193,7 @@ impl Timeline {
     }
 
     /// It lists, because a search by numbers would take a missing point for the end.
-    pub(crate) async fn newest_number(&self, known: u64) -> Result<Option<u64>, Error> {
+    pub async fn newest_number(&self, known: u64) -> Result<Option<u64>, Error> {
         let mut newest = None;
         if known > 1 {
             let note = |number, _| newest = newest.max(Some(number));

@@ -9,6 +9,7 @@ mod lateness;
 mod named;
 mod neighbours;
 mod ownership;
+mod resume;
 mod verifier;
 mod window;
 mod writer;

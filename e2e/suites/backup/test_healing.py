@@ -368,6 +368,23 @@ class Points(Tiering):
             self.await_repair()
         self.check_restore()
 
+    def test_the_newest_point_is_replaced_after_the_start_of_a_controller(self):
+        self.start({})
+        for harm in (lambda file: file.unlink(), lambda file: file.write_bytes(b"damaged" * 20)):
+            self.running.await_point()
+            self.running.await_point()
+            recorded = self.running.status()["newest"]["number"]
+            self.running.kill()
+            points = self.store.files("points")
+            for file in points:
+                if int(file.name) > recorded:
+                    file.unlink()
+                elif int(file.name) == recorded:
+                    harm(file)
+            self.running.start()
+            self.await_repair()
+        self.check_restore()
+
     def test_an_overwritten_parcel_is_found_before_a_backup_is_named(self):
         self.start(RARELY)
         for file in self.parcels:

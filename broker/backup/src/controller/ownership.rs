@@ -64,7 +64,16 @@ impl<'a> Ownership<'a> {
         let image = self.image();
         let kept = kept(&image, timeline)?;
         let recorded = kept.recorded.map_or(0, |point| point.number);
-        let newest = timeline.newest(recorded).await?;
+        let newest = match timeline.newest(recorded).await {
+            // The metadata show that the points up to the recorded one are this cluster's.
+            Err(error)
+                if error.is_damage()
+                    && timeline.newest_number(recorded).await? <= Some(recorded) =>
+            {
+                None
+            }
+            newest => newest?,
+        };
         match newest.filter(|newest| newest.point.number >= recorded) {
             Some(newest) if is_own(kept, &newest) => Ok(Some(newest.point)),
             Some(_) => Err(self.collide(timeline, &image).await?),

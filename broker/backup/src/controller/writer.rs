@@ -17,7 +17,7 @@ use super::draft::{Author, Draft};
 use super::lateness::Lateness;
 use super::ownership::{Ownership, is_current};
 use super::verifier::Verifier;
-use super::{Controller, Halt};
+use super::{Controller, Halt, resume};
 use crate::settings::Schedule;
 
 /// For this long the controller tries for a whole point, before it accepts one with further logs that are behind.
@@ -78,15 +78,10 @@ impl<'a> Writer<'a> {
         let last = ownership.last_point(&timeline).await?;
         let (catalog, is_repairing) = match last {
             None => (None, false),
-            Some(last) => match timeline.catalog(last.number).await {
-                // The next point is a checkpoint, and uploads each log again whose head was in the lost point.
-                Err(error) if error.is_damage() => {
-                    let point = timeline.point(last.number).await?;
-                    controller.note_damage(&error);
-                    (Some(Catalog::of(None, point)), true)
-                }
-                catalog => (Some(catalog?), false),
-            },
+            Some(last) => {
+                let (catalog, has_lost) = resume::last_catalog(ownership, &timeline, last).await?;
+                (Some(catalog), has_lost)
+            }
         };
         let verifier = Arc::new(Verifier::new(controller, timeline.clone()));
         if let Some(catalog) = &catalog {

@@ -1,0 +1,62 @@
+//! The catalog from which a new writer goes on, also if the store has lost points.
+
+use archive::{Catalog, Summary, Timeline};
+use model::archive::PointRef;
+
+use super::Halt;
+use super::ownership::{Ownership, kept};
+
+/// A store that lacks so many points in a row counts as emptied.
+const LOST_POINTS_MAX: u64 = 64;
+
+/// The catalog of the point `last`, and whether heads are lost.
+///
+/// After a loss the next point is a checkpoint, and uploads each log again whose head was in a lost point.
+pub(super) async fn last_catalog(
+    ownership: &Ownership<'_>,
+    timeline: &Timeline,
+    last: PointRef,
+) -> Result<(Catalog, bool), Halt> {
+    let damage = match timeline.catalog(last.number).await {
+        Err(error) if error.is_damage() => error,
+        catalog => return Ok((catalog?, false)),
+    };
+    let catalog = match timeline.point(last.number).await {
+        Err(error) if error.is_damage() => {
+            let substitute = substitute(ownership, timeline, last).await?;
+            substitute.ok_or(error)?
+        }
+        point => Catalog::of(None, point?),
+    };
+    ownership.controller.note_damage(&damage);
+    Ok((catalog, true))
+}
+
+/// A catalog without heads, with the window that the metadata have. `None` if the store was emptied.
+async fn substitute(
+    ownership: &Ownership<'_>,
+    timeline: &Timeline,
+    lost: PointRef,
+) -> Result<Option<Catalog>, Halt> {
+    for number in (lost.number.saturating_sub(LOST_POINTS_MAX).max(1)..lost.number).rev() {
+        let earlier = match timeline.summary(number).await {
+            Err(error) if error.is_damage() => continue,
+            summary => summary?,
+        };
+        let image = ownership.controller.backups.metadata.image();
+        return Ok(Some(Catalog {
+            summary: Summary {
+                point: lost,
+                first_needed: number,
+                incomplete: 1,
+                behind: 0,
+                ..earlier
+            },
+            window: kept(&image, timeline)?.window.clone(),
+            behind: Vec::new(),
+            heads: Default::default(),
+            reserved: Vec::new(),
+        }));
+    }
+    Ok(None)
+}
