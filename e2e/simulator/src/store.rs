@@ -50,6 +50,8 @@ pub(crate) struct Store {
     /// The only content that this run loses for good. The brokers rebuild each from the others.
     mendable: Content,
     pub(crate) losses: Cell<Losses>,
+    /// The keys of the objects that a fault has removed or damaged for good.
+    destroyed: RefCell<Vec<String>>,
     uploads: Changes,
 }
 
@@ -92,6 +94,7 @@ impl Store {
             troubles: RefCell::default(),
             mendable: Content::draw_mendable(has_backup),
             losses: Cell::default(),
+            destroyed: RefCell::default(),
             uploads: Changes::default(),
         });
         task::spawn(Rc::clone(&store).listen()).detach();

@@ -64,6 +64,11 @@ impl Store {
         is_sound
     }
 
+    /// Whether the text names an object that a fault has destroyed.
+    pub(crate) fn is_loss_named_in(&self, text: &str) -> bool {
+        self.destroyed.borrow().iter().any(|key| text.contains(key))
+    }
+
     /// The batches before it stay sound, so the slab may be their only copy.
     async fn damage_footer(&self) {
         let draw = || self.draw_key(|_, object| object.content == Content::Slab);
@@ -100,6 +105,7 @@ impl Store {
             let (at, len) = (at % object.bytes.len(), object.bytes.len());
             let state = format!("damaged for good in byte {at} of {len}");
             note(key, object.content, &state);
+            self.destroyed.borrow_mut().push(key.to_owned());
         }
         self.losses.update(|losses| Losses {
             has_flipped_bit: true,
@@ -111,6 +117,7 @@ impl Store {
         for key in keys {
             if let Some(content) = self.main.borrow_mut().remove(key) {
                 note(key, content, "lost for good");
+                self.destroyed.borrow_mut().push(key.clone());
             }
         }
         self.losses.update(|losses| Losses {

@@ -237,7 +237,8 @@ impl Backup<'_> {
     async fn verify(&self, snapshot: &Snapshot, status: &Value) -> Report {
         let timeline = status["timeline"].as_str().unwrap_or_default();
         let report = verify::run(self.world, self.next_number(), snapshot, timeline).await;
-        if report.has_damage() && snapshot.losses.has_any() {
+        let is_destroyed = |object| self.store.is_loss_named_in(object);
+        if report.has_damage() && report.damaged_objects().all(is_destroyed) {
             check::excuse(&EARLIER_DAMAGE);
         } else {
             let rule = "no sweep deletes an object that a point needs";

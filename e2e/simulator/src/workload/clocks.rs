@@ -28,6 +28,11 @@ impl Clocks {
         join_all(cluster.brokers.iter().map(|broker| self.watch_one(broker))).await;
     }
 
+    /// The largest difference so far between two clocks that brokers have followed.
+    pub(super) fn spread(&self) -> Duration {
+        Duration::from_millis((self.ahead_ms.get() + self.behind_ms.get()).unsigned_abs())
+    }
+
     async fn watch_one(&self, broker: &Broker) {
         let (mut known, mut started, mut right) = (Weak::new(), time::now(), time::now());
         loop {

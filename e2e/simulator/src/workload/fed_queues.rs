@@ -4,13 +4,13 @@ use std::cell::Cell;
 use std::rc::Rc;
 use std::time::Duration;
 
-use futures::future::join_all;
+use futures::future::{join, join_all};
 use serde_json::json;
 use simulated_os::{random, time, trace};
 
-use super::Workload;
 use super::queues::shape::{KEY_HEADER, KEYS, Shape};
 use super::queues::{self, Queue, ending, members, rules};
+use super::{Workload, eviction};
 use crate::check::{self, Excuse, ensure};
 use crate::client::kafka::writer::Writer;
 use crate::client::kafka::{Partition, topic};
@@ -75,7 +75,8 @@ async fn run(world: Rc<World>) {
         .partitions
         .iter()
         .map(|partition| source.produce(&queue, partition));
-    queue.serve(join_all(producers)).await;
+    let evictions = eviction::run(&world, &source.partitions);
+    queue.serve(join(join_all(producers), evictions)).await;
     let is_complete = async || ending::missing(&queue).len() as u64 <= skipped(&world).await;
     ending::drain_until(&queue, FEED_WAIT, is_complete).await;
     rules::judge(&queue);

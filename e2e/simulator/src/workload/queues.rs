@@ -16,11 +16,12 @@ use std::time::Duration;
 
 use futures::future::{join, join_all, join4};
 use serde_json::Value;
-use simulated_os::{random, time};
+use simulated_os::{random, task, time};
 
 use self::history::History;
 use self::shape::{KEYS, Kind, Shape};
 use super::Workload;
+use super::clocks::Clocks;
 use crate::check;
 use crate::client::{admin, amqp, back_off};
 use crate::cluster::Broker;
@@ -81,6 +82,7 @@ pub(super) struct Queue {
     /// The broker of a classic queue.
     home: Option<Rc<Broker>>,
     pub(super) history: RefCell<History>,
+    clocks: Rc<Clocks>,
 }
 
 async fn run(world: Rc<World>) {
@@ -102,7 +104,9 @@ async fn run(world: Rc<World>) {
 impl Queue {
     /// Also declares the queue of its dead letters.
     pub(super) async fn declare(world: &Rc<World>, shape: Shape) -> Self {
-        let cluster = &world.cluster;
+        let (cluster, clocks) = (&world.cluster, Rc::<Clocks>::default());
+        let watched = (Rc::clone(cluster), Rc::clone(&clocks));
+        task::spawn(async move { watched.1.watch(&watched.0).await }).detach();
         if let Some(name) = shape.letter_queue() {
             let arguments = serde_json::json!({"x-queue-type": "quorum", "x-delivery-limit": -1});
             amqp::queue::declare(cluster, &name, &arguments).await;
@@ -119,6 +123,7 @@ impl Queue {
             shape,
             home,
             history: RefCell::new(History::new(world)),
+            clocks,
         }
     }
 

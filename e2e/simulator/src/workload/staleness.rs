@@ -24,9 +24,10 @@ pub(super) struct Staleness {
 
 impl Staleness {
     pub(super) fn new(world: &World) -> Self {
-        let suspect_ms = world.scenario.settings.get("millrace.peer.suspect.ms");
-        let suspect_ms = suspect_ms.and_then(|ms| ms.parse().ok());
-        let notice_ms = suspect_ms.unwrap_or(DEFAULT_SUSPECT_MS) + MARGIN_MS;
+        let suspect = world
+            .scenario
+            .duration("millrace.peer.suspect.ms", DEFAULT_SUSPECT_MS);
+        let notice_ms = suspect.as_millis() as u64 + MARGIN_MS;
         Self {
             cluster: Rc::clone(&world.cluster),
             samples_max: notice_ms as usize / SAMPLE.as_millis() as usize,

@@ -7,12 +7,12 @@ use std::cell::RefCell;
 use std::rc::Rc;
 
 use amqp_wire::method::{exchange, queue};
-use futures::future::{join_all, join3};
+use futures::future::{join, join_all, join4};
 use serde_json::json;
 use simulated_os::{random, time, trace};
 
 use self::history::{FILTER_HEADER, History};
-use super::{Workload, queues};
+use super::{Workload, eviction, queues};
 use crate::check;
 use crate::client::amqp::{self, Connection, Error};
 use crate::client::back_off;
@@ -34,6 +34,7 @@ pub(super) const WORKLOAD: Workload = Workload {
         "streams: read from Offset",
         "streams: read with a filter",
         "streams: deleted by retention",
+        eviction::COUNT,
     ],
     excuses: &[],
     run: |world| Box::pin(run(world)),
@@ -51,21 +52,36 @@ async fn run(world: Rc<World>) {
     let publishers = (0..random::within(1..=2)).map(|_| keep_publishing(&world, history));
     let consumers = (0..random::within(1..=3)).map(|_| consumer::run(&world, history));
     let producer = produce(&world, history, random::pick(&partitions));
-    join3(join_all(publishers), join_all(consumers), producer).await;
-    world.await_phase(Phase::Reading).await;
+    let evictions = eviction::run(&world, &partitions);
+    let story = async {
+        join4(
+            join_all(publishers),
+            join_all(consumers),
+            producer,
+            evictions,
+        )
+        .await;
+        world.await_phase(Phase::Reading).await;
+        learn_logs(&world, history, &partitions).await;
+    };
+    join(story, consumer::follow(&world, history)).await;
     let rotation = Rotation::of(&world.cluster, NAME).await;
     for turn in 0..TURNS {
         rotation.turn(turn).await;
-        for partition in &partitions {
-            let mut reader = Client::new(&world.cluster, "reader");
-            let (offsets, records) = reader.read_all(partition, Committed).await;
-            history
-                .borrow_mut()
-                .learn_log(partition.index as usize, offsets, records);
-        }
+        learn_logs(&world, history, &partitions).await;
         consumer::read_all(&world, history).await;
     }
     history.borrow().judge();
+}
+
+async fn learn_logs(world: &World, history: &RefCell<History>, partitions: &[Partition]) {
+    for partition in partitions {
+        let mut reader = Client::new(&world.cluster, "reader");
+        let (offsets, records) = reader.read_all(partition, Committed).await;
+        let index = partition.index as usize;
+        history.borrow_mut().learn_log(index, offsets, records);
+    }
+    history.borrow_mut().ends_known_at = Some(time::now());
 }
 
 /// The stream has a topic of its own, or shows an existing one.

@@ -61,7 +61,7 @@ pub(crate) async fn make_leader(
     }
 }
 
-async fn state(cluster: &Cluster, partition: &Partition) -> Value {
+pub(crate) async fn state(cluster: &Cluster, partition: &Partition) -> Value {
     let states = admin::get(
         cluster,
         &format!("/v1/partitions?topic={}", partition.topic),

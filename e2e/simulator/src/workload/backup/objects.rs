@@ -31,7 +31,7 @@ impl Backup<'_> {
         let Some(problem) = ended.into_iter().find_map(Result::err) else {
             return Some(copies);
         };
-        match self.store.losses.get().has_any() {
+        match self.store.is_loss_named_in(&problem) {
             true => check::excuse(&EARLIER_DAMAGE),
             false => check::fail(RULE, problem),
         }
@@ -71,9 +71,13 @@ impl Backup<'_> {
                     Ok(_) if self.may_fail_once() => number += 1,
                     Ok(_) => return None,
                     Err(Error::Status(404, text)) if text.contains(&lacks_object) => break,
+                    Err(Error::Status(400, text)) if self.store.is_loss_named_in(&text) => {
+                        last = text;
+                        return None;
+                    }
                     Err(error) => last = error.to_string(),
                 }
-                if self.store.losses.get().has_any() && number > 1 {
+                if self.store.is_loss_named_in(&last) && number > 1 {
                     return None;
                 }
                 time::sleep(random::millis(500..=4_000)).await;

@@ -81,6 +81,10 @@ impl Report {
         !self.damage.is_empty()
     }
 
+    pub(super) fn damaged_objects(&self) -> impl Iterator<Item = &str> {
+        self.damage.iter().map(|damage| damage.object.as_str())
+    }
+
     pub(super) fn has_flipped_bit(&self) -> bool {
         self.damage
             .iter()

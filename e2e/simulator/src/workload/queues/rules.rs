@@ -7,7 +7,6 @@ use super::Queue;
 use super::history::{History, Hold, Letter, Message, Settlement};
 use super::shape::{Kind, Shape};
 use crate::check::{self, Excuse, ensure};
-use crate::fault;
 
 pub(crate) const LATE_COPY: Excuse = Excuse {
     name: "an acknowledged message came again after a slow answer",
@@ -16,7 +15,7 @@ pub(crate) const LATE_COPY: Excuse = Excuse {
 };
 
 pub(crate) const CLOCK_STEP: Excuse = Excuse {
-    name: "a timer of a queue ended early after a step of the clock",
+    name: "a timer of a queue is early by no more than a step of a clock that a broker has followed",
     page: "durability.md",
     words: "**messages can expire early**; delays and consumer timeouts end early too",
 };
@@ -181,11 +180,8 @@ impl Judge<'_> {
     }
 
     fn timer(&self, due: Duration, seen_at: Duration, detail: &str) {
-        let mut faults = self.queue.world.scenario.faults.iter();
         if seen_at + ROUNDING >= due {
-        } else if faults.any(|fault| {
-            fault.kind == fault::Kind::ClockStep && Duration::from_millis(fault.at_ms) < seen_at
-        }) {
+        } else if seen_at + ROUNDING + self.queue.clocks.spread() >= due {
             check::excuse(&CLOCK_STEP);
         } else {
             let early = due - seen_at;

@@ -53,8 +53,7 @@ impl Cleaning {
 
     /// The largest difference so far between two clocks that brokers have followed.
     pub(super) fn clock_spread(&self) -> Duration {
-        let spread_ms = self.clocks.ahead_ms.get() + self.clocks.behind_ms.get();
-        Duration::from_millis(spread_ms.unsigned_abs())
+        self.clocks.spread()
     }
 
     /// Retention has not touched the record before this time.

@@ -4,6 +4,7 @@ use std::cell::RefCell;
 use std::time::Duration;
 
 use amqp_wire::{Table, Value};
+use futures::future::select;
 use simulated_os::{random, time, trace};
 
 use super::NAME;
@@ -15,6 +16,7 @@ use crate::world::World;
 
 /// For the last reading, in a cluster without faults.
 const READ_MAX: Duration = Duration::from_secs(60);
+const LOOK_INTERVAL: Duration = Duration::from_millis(500);
 
 pub(super) async fn run(world: &World, history: &RefCell<History>) {
     while world.is_loading() {
@@ -31,20 +33,53 @@ pub(super) async fn run(world: &World, history: &RefCell<History>) {
     }
 }
 
+/// Stays through the faults for as long as its connection lasts, and must reach the ends after them.
+pub(super) async fn follow(world: &World, history: &RefCell<History>) {
+    let is_done = |history: &History, reading: &Reading| {
+        history.ends_known_at.is_some() && has_reached_ends(history, reading)
+    };
+    let reading = async {
+        let stays = Duration::from_hours(1);
+        while !matches!(
+            read(world, history, (Start::First, None), stays, is_done).await,
+            Ok(true)
+        ) {
+            time::sleep(random::millis(0..=3_000)).await;
+        }
+    };
+    let watch = async {
+        let deadline = || history.borrow().ends_known_at.map(|at| at + READ_MAX);
+        while deadline().is_none_or(|deadline| time::now() < deadline) {
+            time::sleep(LOOK_INTERVAL).await;
+        }
+        check::fail("a consumer reaches the end of its stream", NAME);
+    };
+    select(Box::pin(reading), Box::pin(watch)).await;
+}
+
 /// Reads up to the ends that the Kafka client has found.
 pub(super) async fn read_all(world: &World, history: &RefCell<History>) {
-    let is_done = |history: &History, reading: &Reading| {
-        let mut partitions = history.logs.iter().zip(&reading.offsets);
-        partitions
-            .all(|(log, got)| log.offsets.is_empty() || got.last() >= Some(&(log.offsets.end - 1)))
-    };
     loop {
-        match read(world, history, (Start::First, None), READ_MAX, is_done).await {
+        match read(
+            world,
+            history,
+            (Start::First, None),
+            READ_MAX,
+            has_reached_ends,
+        )
+        .await
+        {
             Ok(true) => return,
             Ok(false) => return check::fail("a consumer reaches the end of its stream", NAME),
             Err(_) => back_off().await,
         }
     }
+}
+
+fn has_reached_ends(history: &History, reading: &Reading) -> bool {
+    let mut partitions = history.logs.iter().zip(&reading.offsets);
+    partitions
+        .all(|(log, got)| log.offsets.is_empty() || got.last() >= Some(&(log.offsets.end - 1)))
 }
 
 fn draw_start(history: &History) -> Start {
@@ -87,8 +122,11 @@ async fn read(
     );
     let end = time::now() + stays;
     while !is_done(&history.borrow(), &history.borrow().readings[consumer]) {
-        let Some(Event::Delivered(delivery)) = connection.next_event(end).await? else {
-            return Ok(false);
+        let event = connection.next_event(end.min(time::now() + LOOK_INTERVAL));
+        let delivery = match event.await? {
+            Some(Event::Delivered(delivery)) => delivery,
+            None if time::now() < end => continue,
+            _ => return Ok(false),
         };
         record(&mut history.borrow_mut(), consumer, &delivery);
         connection.ack(delivery.tag);

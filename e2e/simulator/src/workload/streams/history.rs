@@ -16,6 +16,8 @@ pub(super) const COLOURS: [&str; 2] = ["red", "blue"];
 pub(super) struct History {
     pub(super) logs: Vec<Log>,
     pub(super) readings: Vec<Reading>,
+    /// When a Kafka client last read the logs, after the load.
+    pub(super) ends_known_at: Option<Duration>,
     has_retention: bool,
     messages: Vec<Message>,
     numbers: BTreeMap<Bytes, usize>,
@@ -63,6 +65,7 @@ impl History {
         Self {
             logs: vec![Log::default(); partitions],
             readings: Vec::new(),
+            ends_known_at: None,
             has_retention,
             messages: Vec::new(),
             numbers: BTreeMap::new(),
@@ -205,7 +208,9 @@ impl History {
         ensure!(
             !is_unwanted,
             "a consumer begins at its offset",
-            "{name} got {first}"
+            "{name} began in {:?}, and got {first}, which was confirmed at {:?}",
+            reading.began,
+            message(first).and_then(|first| first.confirmed_at)
         );
         for &offset in offsets {
             ensure!(
