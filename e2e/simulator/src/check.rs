@@ -60,6 +60,12 @@ pub(crate) fn excuse(Excuse { name, page, words }: &Excuse) {
     count(format!("excused: {name} ({page}: \"{words}\")"));
 }
 
+/// The run has ended early, and passes.
+pub(crate) fn withdraw_violation(reason: &Excuse) {
+    VIOLATION.take();
+    excuse(reason);
+}
+
 pub(crate) async fn failed() {
     FAILED.with(Rc::clone).until_some(violation).await;
 }

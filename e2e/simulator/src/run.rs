@@ -93,6 +93,7 @@ impl Runner {
             select(select(story, watch), Box::pin(check::failed())).await;
             if check::violation().is_some() {
                 describe(&cluster).await;
+                workload::duplicates::review(&cluster).await;
             }
             let text = serde_json::to_vec(&report()).expect("a report is JSON");
             let is_written = io::stdout()

@@ -6,6 +6,7 @@ mod clocks;
 mod compaction;
 mod delayed;
 mod deletions;
+pub(crate) mod duplicates;
 mod eviction;
 mod fed_queues;
 mod groups;

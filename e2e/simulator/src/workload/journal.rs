@@ -190,11 +190,10 @@ pub(super) async fn read_on(
 
 impl Write {
     fn learn_offset(&self, offset: i64) {
-        ensure!(
-            self.offset.get().is_none_or(|known| known == offset),
-            "a record has one offset",
-            "{self} is also at {offset}"
-        );
+        if let Some(known) = self.offset.get().filter(|known| *known != offset) {
+            let detail = format_args!("{self} is also at {offset}");
+            super::duplicates::fail(&self.partition, known.min(offset), detail);
+        }
         self.offset.set(Some(offset));
     }
 }

@@ -12,7 +12,7 @@ use model::Offset;
 use model::batch::{Builder, Record};
 use simulated_os::{random, time, trace};
 
-use super::Workload;
+use super::{Workload, duplicates};
 use crate::check::{self, ensure};
 use crate::client::back_off;
 use crate::client::kafka::fetch::Isolation::Uncommitted;
@@ -29,7 +29,7 @@ pub(super) const WORKLOAD: Workload = Workload {
         "records: read from each follower",
         "records: deleted by retention",
     ],
-    excuses: &[],
+    excuses: &[duplicates::FORGOTTEN],
     run: |world| Box::pin(run(world)),
 };
 
@@ -255,11 +255,10 @@ impl History {
             "{partition} has {value:?} at {offset}, and had {known:?}"
         );
         let first = *self.offsets.entry(value.clone()).or_insert(offset);
-        ensure!(
-            first == offset,
-            "a repeated batch is stored once",
-            "{partition} has {value:?} at {first} and at {offset}"
-        );
+        if first != offset {
+            let detail = format_args!("{partition} has {value:?} at {first} and at {offset}");
+            duplicates::fail(partition, first.min(offset), detail);
+        }
     }
 
     pub(super) fn learn_read(&mut self, from: i64, records: &[Record], broker: i32) {

@@ -23,7 +23,7 @@ use self::ledger::Ledger;
 use self::shape::{Cleanup, Shape};
 use super::Workload;
 use super::staleness::Staleness;
-use crate::check::{self, ensure};
+use crate::check;
 use crate::client::kafka::fetch::Isolation::Uncommitted;
 use crate::client::kafka::rotation::{Rotation, TURNS};
 use crate::client::kafka::share::STATE_TOPIC;
@@ -187,11 +187,12 @@ async fn produce(scene: &Scene, at: usize) {
         }
         let batch = batch.build().expect("it has records");
         let stored = client.produce_until_answered(partition, batch).await;
-        ensure!(
-            stored == Ok(first),
-            "a repeated batch is stored once",
-            "{partition} answers {first} with {stored:?}"
-        );
+        let detail = format!("{partition} answers {first} with {stored:?}");
+        match stored {
+            Ok(offset) if offset == first => {}
+            Ok(offset) if offset > first => super::duplicates::fail(partition, first, detail),
+            _ => check::fail("an idempotent producer gets no fatal error", detail),
+        }
         ledger.borrow_mut().note_stored(first);
         time::sleep(random::millis(0..=pause_ms_max)).await;
     }

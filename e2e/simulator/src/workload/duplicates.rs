@@ -1,0 +1,49 @@
+//! A retried batch that is stored twice. The manual allows that in one case.
+
+use std::cell::RefCell;
+use std::fmt::Display;
+use std::rc::Rc;
+use std::time::Duration;
+
+use simulated_os::{time, trace};
+
+use crate::check::{self, Excuse};
+use crate::client::kafka::fetch::Isolation::Uncommitted;
+use crate::client::kafka::{Client, Partition};
+use crate::cluster::Cluster;
+
+pub(super) const FORGOTTEN: Excuse = Excuse {
+    name: "a retry came after retention had deleted its batch, and a replica had started over",
+    page: "kafka.md",
+    words: "A replica that was added or emptied does not know the batches that retention or `DeleteRecords` had deleted before.",
+};
+/// A part of the log line of a replica that starts over.
+const STARTS_OVER: &str = "the leader's log begins later";
+const ANSWER_WAIT: Duration = Duration::from_secs(60);
+
+thread_local! {
+    /// The place of the first copy, if a duplicate has ended the run.
+    static FIRST_COPY: RefCell<Option<(Partition, i64)>> = const { RefCell::new(None) };
+}
+
+/// Ends the run, because the workloads' other rules assume one copy.
+pub(super) fn fail(partition: &Partition, first_offset: i64, detail: impl Display) {
+    if check::violation().is_none() {
+        FIRST_COPY.set(Some((partition.clone(), first_offset)));
+    }
+    check::fail("a repeated batch is stored once", detail);
+}
+
+/// After a failure: takes it back if it is the allowed duplicate.
+pub(crate) async fn review(cluster: &Rc<Cluster>) {
+    let Some((partition, first_offset)) = FIRST_COPY.take() else {
+        return;
+    };
+    let has_started_over =
+        trace::with_lines(|lines| lines.iter().any(|line| line.text.contains(STARTS_OVER)));
+    let mut client = Client::new(cluster, "reader");
+    let offsets = time::timeout(ANSWER_WAIT, client.offsets(&partition, Uncommitted)).await;
+    if has_started_over && offsets.is_some_and(|offsets| offsets.start > first_offset) {
+        check::withdraw_violation(&FORGOTTEN);
+    }
+}
