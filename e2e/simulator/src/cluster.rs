@@ -13,7 +13,7 @@ use std::rc::Rc;
 use futures::lock::Mutex;
 use serde_json::Value;
 use simulated_os::host::Host;
-use simulated_os::{random, time};
+use simulated_os::{net, random, time};
 
 pub(crate) use self::broker::Broker;
 use crate::client::{admin, back_off};
@@ -84,6 +84,16 @@ impl Cluster {
 
     pub(crate) fn any_broker(&self) -> &Rc<Broker> {
         random::pick(&self.brokers)
+    }
+
+    /// Cuts the broker off from the other brokers, but not from clients, until the result is dropped.
+    pub(crate) fn isolate(&self, broker: &Broker) -> Vec<net::Fault> {
+        let own = broker.host.address;
+        let others = self.brokers.iter().map(|other| other.host.address);
+        let routes = others
+            .filter(|other| *other != own)
+            .flat_map(|other| [(own, other), (other, own)]);
+        routes.map(net::cut).collect()
     }
 
     /// Waits until each broker is ready, and reports each replica in sync.

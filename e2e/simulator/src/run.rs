@@ -148,6 +148,7 @@ async fn play(scenario: Scenario, cluster: Rc<Cluster>, binary: PathBuf, directo
     let workloads: Vec<_> = world.scenario.workloads.iter().map(start).collect();
     let upgrade = task::spawn(upgrade::roll(Rc::clone(&world)));
     fault::inject_all(&world).await;
+    world.await_last_fault().await;
     if time::timeout(PATIENCE, upgrade).await.is_none() {
         return check::fail("an upgrade ends", world.cluster.problem.take());
     }

@@ -20,8 +20,14 @@ pub(crate) struct World {
     /// Has a folder for each host.
     pub(crate) directory: PathBuf,
     phase: Cell<Phase>,
+    have_faults_ended: Cell<bool>,
+    prolongations: Cell<u32>,
     changes: Changes,
 }
+
+/// Keeps the run in [`Phase::Load`] until it is dropped.
+#[must_use]
+pub(crate) struct Prolongation<'a>(&'a World);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Phase {
@@ -49,6 +55,8 @@ impl World {
             binary,
             directory,
             phase,
+            have_faults_ended: Cell::default(),
+            prolongations: Cell::default(),
             changes,
         }
     }
@@ -61,9 +69,30 @@ impl World {
         self.changes.until(|| self.phase.get() >= phase).await;
     }
 
+    /// For a workload that makes a fault of its own. `None` once the drawn faults have ended.
+    pub(crate) fn prolong_load(&self) -> Option<Prolongation<'_>> {
+        (!self.have_faults_ended.get()).then(|| {
+            self.prolongations.update(|count| count + 1);
+            Prolongation(self)
+        })
+    }
+
+    /// After the drawn faults: waits for the end of the workloads' own.
+    pub(crate) async fn await_last_fault(&self) {
+        self.have_faults_ended.set(true);
+        self.changes.until(|| self.prolongations.get() == 0).await;
+    }
+
     pub(crate) fn enter(&self, phase: Phase) {
         trace::note("run", format_args!("the phase {phase:?} begins"));
         self.phase.set(phase);
         self.changes.notify();
+    }
+}
+
+impl Drop for Prolongation<'_> {
+    fn drop(&mut self) {
+        self.0.prolongations.update(|count| count - 1);
+        self.0.changes.notify();
     }
 }

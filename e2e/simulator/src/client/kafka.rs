@@ -54,6 +54,7 @@ pub(crate) struct Client {
     name: Str,
     connections: BTreeMap<i32, Stream>,
     leaders: BTreeMap<Partition, Leader>,
+    acknowledgers: BTreeMap<Partition, produce::Acknowledgers>,
 }
 
 impl Client {
@@ -65,6 +66,7 @@ impl Client {
             name: name.into(),
             connections: BTreeMap::new(),
             leaders: BTreeMap::new(),
+            acknowledgers: BTreeMap::new(),
         }
     }
 

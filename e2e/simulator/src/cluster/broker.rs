@@ -17,8 +17,8 @@ use crate::scenario::Settings;
 
 const SIGKILL: i32 = 9;
 const GRACE: Duration = Duration::from_secs(60);
-/// A log filter changes the history, because each line is a system call. Only a build of `planted/run` reads the other.
-const PASSED_VARIABLES: [&str; 2] = ["RUST_LOG", "PLANTED_FAULT"];
+/// A log filter changes the history, because each line is a system call. Only builds with planted faults or line counters read the others.
+const PASSED_VARIABLES: [&str; 3] = ["RUST_LOG", "PLANTED_FAULT", "LLVM_PROFILE_FILE"];
 
 pub(crate) struct Broker {
     pub(crate) id: i32,

@@ -98,13 +98,7 @@ async fn passing(cluster: &Cluster, fault: &Fault, broker: &Broker) {
             disk.sync_delay.set(Duration::ZERO);
         }
         Kind::Cut => keep(net::cut((own, *random::pick(&others))), lasts).await,
-        Kind::Isolation => {
-            keep(
-                Vec::from_iter(inward().chain(outward()).map(net::cut)),
-                lasts,
-            )
-            .await
-        }
+        Kind::Isolation => keep(cluster.isolate(broker), lasts).await,
         Kind::Deafness => keep(Vec::from_iter(inward().map(net::cut)), lasts).await,
         Kind::Muteness => keep(Vec::from_iter(outward().map(net::cut)), lasts).await,
         Kind::LostAnswers => keep(net::cut((own, client::ADDRESS)), lasts).await,

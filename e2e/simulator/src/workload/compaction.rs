@@ -1,6 +1,7 @@
 //! Values and tombstones in a compacted topic, from plain and transactional producers.
 
 mod copying;
+mod deposing;
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
@@ -36,6 +37,7 @@ pub(super) const WORKLOAD: Workload = Workload {
         "compaction: value removed",
         "compaction: tombstone removed",
         "compaction: election during a copy",
+        "compaction: deposed leader",
     ],
     excuses: &[MISSED_DELETION, settling::FUTURE_START],
     run: |world| Box::pin(run(world)),
@@ -71,7 +73,8 @@ async fn run(world: Rc<World>) {
     ];
     let partitions =
         topic::create(world, WORKLOAD.name, random::within(1..=2) as i32, &configs).await;
-    let journal = &Journal::new(WORKLOAD.name, partitions, records());
+    let has_one_key = Rc::<Cell<bool>>::default();
+    let journal = &Journal::new(WORKLOAD.name, partitions, records(Rc::clone(&has_one_key)));
     let application = |number| Application::new(world, journal, number);
     let applications: Vec<_> = (0..*random::pick(&[0, 1, 2, 3])).map(application).collect();
     let plain = journal
@@ -87,7 +90,7 @@ async fn run(world: Rc<World>) {
                 .iter()
                 .map(|partition| consume(world, journal, partition)),
         ),
-        copying::run(world, &journal.partitions),
+        change_leaders(world, journal, &has_one_key),
     )
     .await;
     world.await_phase(Phase::Reading).await;
@@ -99,13 +102,32 @@ async fn run(world: Rc<World>) {
     .await;
 }
 
+async fn change_leaders(world: &World, journal: &Journal, has_one_key: &Cell<bool>) {
+    let deposes = world.cluster.brokers.len() > 3 || !random::one_in(3);
+    let Some(_prolonged) = deposes.then(|| world.prolong_load()).flatten() else {
+        return copying::run(world, &journal.partitions, Duration::MAX).await;
+    };
+    let load_ms = world.scenario.load_ms;
+    let turn = time::now() + random::millis(load_ms / 2..=load_ms);
+    copying::run(world, &journal.partitions, turn).await;
+    time::sleep_until(turn).await;
+    // Compaction then removes nearly all that the deposed leader misses.
+    has_one_key.set(!random::one_in(4));
+    deposing::run(world, journal, random::pick(&journal.partitions)).await;
+    has_one_key.set(false);
+}
+
 /// The keys in use move on, so that no later write hides what has happened to an old key.
-fn records() -> impl Fn() -> Record {
+fn records(has_one_key: Rc<Cell<bool>>) -> impl Fn() -> Record {
     let (drawn, keys) = (Cell::new(0), *random::pick(&[3, 12]));
     let has_future = random::one_in(4);
     move || {
-        let key = drawn.replace(drawn.get() + 1) / 3 + random::below(keys);
         let mut record = journal::record();
+        if has_one_key.get() {
+            record.key = Some("busy".into());
+            return record;
+        }
+        let key = drawn.replace(drawn.get() + 1) / 3 + random::below(keys);
         record.key = Some(key.to_string().into());
         record.value.take_if(|_| random::one_in(3));
         if has_future && random::one_in(30) {

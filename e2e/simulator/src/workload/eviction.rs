@@ -1,11 +1,9 @@
 //! An administrator who moves partitions off their leaders while clients read them.
 
-use serde_json::json;
 use simulated_os::{random, time};
 
 use super::patience;
 use crate::check;
-use crate::client::admin;
 use crate::client::kafka::{Partition, topic};
 use crate::cluster::Cluster;
 use crate::world::World;
@@ -28,19 +26,11 @@ async fn evict(cluster: &Cluster, partition: &Partition) {
     let leader = topic::state(cluster, partition).await["leader"].clone();
     let ids = cluster.brokers.iter().map(|broker| broker.id);
     let others: Vec<i32> = ids.filter(|id| leader != *id).take(3).collect();
-    move_to(cluster, partition, &others).await;
+    topic::move_to(cluster, partition, &others).await;
     if topic::replicas(cluster, partition).await == others {
         check::count(COUNT);
     }
     if others.len() < before.len() {
-        move_to(cluster, partition, &before).await;
+        topic::move_to(cluster, partition, &before).await;
     }
-}
-
-async fn move_to(cluster: &Cluster, partition: &Partition, replicas: &[i32]) {
-    let (name, index) = (partition.topic.as_str(), partition.index);
-    let wanted = json!({"topic": name, "partition": index, "replicas": replicas});
-    let body = json!({"moves": [wanted], "allow_factor_change": true});
-    // A broker that is being drained takes no replica.
-    _ = admin::ask(cluster, "POST", "/v1/partitions/moves", &body).await;
 }

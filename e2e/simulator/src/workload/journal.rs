@@ -141,11 +141,37 @@ impl Journal {
         }
     }
 
+    /// One try without a producer id. The record may or may not be stored.
+    pub(super) async fn produce_once(
+        &self,
+        client: &mut Client,
+        partition: &Partition,
+        key: &[u8],
+    ) {
+        let key = Some(Bytes::copy_from_slice(key));
+        let writes = self.add(partition, &Outcome::plain(), [Record { key, ..record() }]);
+        let mut batch = Builder::new(Offset(0));
+        batch.push_record(&writes[0].record);
+        let batch = batch.build().expect("it has a record");
+        if let Ok(offset) = client.produce(partition, batch).await {
+            self.acknowledge(&writes, offset);
+        }
+    }
+
     fn draw_batch(&self, partition: &Partition, outcome: &Rc<Outcome>) -> Vec<Rc<Write>> {
+        let records = (0..random::within(1..=3)).map(|_| (self.draw)());
+        self.add(partition, outcome, records)
+    }
+
+    fn add(
+        &self,
+        partition: &Partition,
+        outcome: &Rc<Outcome>,
+        records: impl IntoIterator<Item = Record>,
+    ) -> Vec<Rc<Write>> {
         let mut writes = self.writes.borrow_mut();
         let first = writes.len();
-        for number in first..first + random::within(1..=3) as usize {
-            let mut record = (self.draw)();
+        for (number, mut record) in (first..).zip(records) {
             record
                 .headers
                 .push((Bytes::from(NUMBER), Some(number.to_string().into())));

@@ -9,12 +9,13 @@ mod parking;
 pub(super) mod publisher;
 pub(super) mod rules;
 pub(super) mod shape;
+mod takeover;
 
 use std::cell::RefCell;
 use std::rc::Rc;
 use std::time::Duration;
 
-use futures::future::{join, join_all, join4};
+use futures::future::{join, join_all, join3, join4};
 use serde_json::Value;
 use simulated_os::{random, task, time};
 
@@ -52,6 +53,7 @@ pub(super) const WORKLOAD: Workload = Workload {
         "queues: added member",
         "queues: removed member",
         "queues: equal members",
+        "queues: message of an absent broker's consumer",
     ],
     excuses: &[
         rules::LATE_COPY,
@@ -97,7 +99,12 @@ async fn run(world: Rc<World>) {
         rules::judge(&queue);
         ending::account(&queue).await;
     });
-    join(join_all(queues), members::change(world)).await;
+    join3(
+        join_all(queues),
+        members::change(world),
+        takeover::run(world),
+    )
+    .await;
     members::compare_all(&world.cluster).await;
 }
 

@@ -1,5 +1,7 @@
 //! Idempotent producers and consumers on a plain topic, with or without retention.
 
+mod shrinking;
+
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -28,6 +30,7 @@ pub(super) const WORKLOAD: Workload = Workload {
         "records: read",
         "records: read from each follower",
         "records: deleted by retention",
+        "records: write beside the removal of a follower",
     ],
     excuses: &[duplicates::FORGOTTEN],
     run: |world| Box::pin(run(world)),
@@ -61,6 +64,7 @@ async fn run(world: Rc<World>) {
         join3(join_all(producers), consume(&world, &history), nearby).await;
         world.await_phase(Phase::Reading).await;
         await_followers(&world, &history).await;
+        shrinking::run(&world, &history).await;
         read_each_replica(&world, &history).await;
     }))
     .await;

@@ -14,6 +14,13 @@ pub(crate) struct Producer {
     pub(crate) epoch: i16,
 }
 
+/// The brokers that have acknowledged writes to one partition.
+#[derive(Default)]
+pub(super) struct Acknowledgers {
+    last: Option<i32>,
+    former: Option<i32>,
+}
+
 impl Client {
     /// Waits for the id of a producer without transactions.
     pub(crate) async fn new_producer(&mut self) -> Producer {
@@ -65,15 +72,35 @@ impl Client {
                 ..Default::default()
             }],
         };
-        let leader = self.leader(partition).await;
+        let broker = match self.outdated_leader(partition) {
+            Some(former) => former,
+            None => self.leader(partition).await.broker,
+        };
         let offset = self
-            .call(leader.broker, version, &request)
+            .call(broker, version, &request)
             .await
             .and_then(|answer| {
                 let answer = &answer.responses[0].partition_responses[0];
                 Error::of(answer.error_code).map(|()| answer.base_offset)
             });
-        offset.inspect_err(|_| self.forget_leader(partition))
+        match offset {
+            Ok(_) => self.note_acknowledgement(partition, broker),
+            Err(_) => self.forget_leader(partition),
+        }
+        offset
+    }
+
+    /// A client that ignores leader epochs may get older metadata after newer ones.
+    fn outdated_leader(&mut self, partition: &Partition) -> Option<i32> {
+        let former = &mut self.acknowledgers.get_mut(partition)?.former;
+        former.take_if(|_| random::one_in(3))
+    }
+
+    fn note_acknowledgement(&mut self, partition: &Partition, broker: i32) {
+        let known = self.acknowledgers.entry(partition.clone()).or_default();
+        if known.last != Some(broker) {
+            known.former = known.last.replace(broker);
+        }
     }
 
     /// Repeats the batch while its error is retriable. Only a batch with a producer id is safe to repeat.

@@ -42,6 +42,14 @@ pub(crate) async fn replicas(cluster: &Cluster, partition: &Partition) -> Vec<i3
     }
 }
 
+/// Begins a move. The cluster may refuse it, because a broker that is being drained takes no replica.
+pub(crate) async fn move_to(cluster: &Cluster, partition: &Partition, replicas: &[i32]) {
+    let (topic, index) = (partition.topic.as_str(), partition.index);
+    let wanted = json!({"topic": topic, "partition": index, "replicas": replicas});
+    let body = json!({"moves": [wanted], "allow_factor_change": true});
+    _ = admin::ask(cluster, "POST", "/v1/partitions/moves", &body).await;
+}
+
 /// Makes `broker` the preferred one of `replicas`, and waits until it leads.
 pub(crate) async fn make_leader(
     cluster: &Cluster,

@@ -8,7 +8,7 @@ use simulated_os::{random, time};
 
 use crate::check;
 use crate::client::admin;
-use crate::client::kafka::Partition;
+use crate::client::kafka::{Partition, topic};
 use crate::cluster::Cluster;
 use crate::world::World;
 
@@ -25,12 +25,13 @@ struct State {
     bytes_left: Option<u64>,
 }
 
-pub(super) async fn run(world: &World, partitions: &[Partition]) {
+/// Begins no copy after `end`.
+pub(super) async fn run(world: &World, partitions: &[Partition], end: Duration) {
     if random::one_in(3) {
         return;
     }
     let cluster = &world.cluster;
-    while world.is_loading() {
+    while world.is_loading() && time::now() < end {
         copy(world, random::pick(partitions)).await;
         time::sleep(random::millis(0..=2_000)).await;
     }
@@ -55,10 +56,10 @@ async fn copy(world: &World, partition: &Partition) -> Option<()> {
     configure(cluster, new, RATE, json!(random::pick(&["4000", "10000"]))).await;
     time::sleep(random::millis(2_000..=8_000)).await;
     if state.replicas.contains(&new) {
-        move_to(cluster, partition, &[leader, follower]).await;
+        topic::move_to(cluster, partition, &[leader, follower]).await;
         time::sleep(random::millis(0..=500)).await;
     }
-    move_to(cluster, partition, &[follower, leader, new]).await;
+    topic::move_to(cluster, partition, &[follower, leader, new]).await;
     time::timeout(COPY_WAIT, elect_during_copy(cluster, partition)).await;
     configure(cluster, leader, BACKOFF, Value::Null).await;
     configure(cluster, new, RATE, Value::Null).await;
@@ -83,12 +84,6 @@ async fn elect_during_copy(cluster: &Cluster, partition: &Partition) {
     }
     let election = json!({"topic": partition.topic.as_str(), "partitions": [partition.index]});
     _ = admin::try_once(cluster, "POST", "/v1/partitions/elections", &election).await;
-}
-
-async fn move_to(cluster: &Cluster, partition: &Partition, replicas: &[i32]) {
-    let wanted = json!({"topic": partition.topic.as_str(), "partition": partition.index, "replicas": replicas});
-    let body = json!({"moves": [wanted], "allow_factor_change": true});
-    _ = admin::ask(cluster, "POST", "/v1/partitions/moves", &body).await;
 }
 
 async fn state(cluster: &Cluster, partition: &Partition) -> Option<State> {
