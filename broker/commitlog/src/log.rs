@@ -25,8 +25,9 @@ use std::{
 use model::Offset;
 
 use crate::{
-    Config, Error, Purged, Reader, Recovered, SyncTask, checkpoint, descriptors::Closable,
-    reader::Shared, recovery, segment::Segment, segment_list::SegmentList, sync::Asked,
+    Config, Error, Purged, Reader, Recovered, Shutdown, SyncTask, checkpoint,
+    descriptors::Closable, reader::Shared, recovery, segment::Segment, segment_list::SegmentList,
+    sync::Asked,
 };
 
 /// A renamed file, when to remove it, and its segment if that is known.
@@ -45,6 +46,8 @@ pub struct Log {
     /// Segments with bytes that no sync has been asked for yet.
     dirty: Vec<Arc<Segment>>,
     dirty_directory: bool,
+    /// A crashed process may have left names that it had not synced. An idle log needs no sync for them.
+    may_have_unsynced_names: bool,
     dirty_epochs: bool,
     asked: Asked,
     /// Times that a sync was asked for with changed epochs.
@@ -113,6 +116,7 @@ impl Log {
         let inherited = recovered.inherited.unwrap_or_default();
         shared.inherited_to = inherited.compacted_to.0.into();
         Self {
+            may_have_unsynced_names: config.opened_after == Shutdown::Unclean,
             config,
             reader: Reader {
                 shared: Arc::new(shared),
@@ -222,7 +226,8 @@ impl Log {
         });
         self.asked = Asked {
             segments: std::mem::take(&mut self.dirty),
-            directory: std::mem::take(&mut self.dirty_directory),
+            directory: std::mem::take(&mut self.dirty_directory)
+                | std::mem::take(&mut self.may_have_unsynced_names),
             epochs: epochs.is_some(),
             indexed,
             ..Asked::default()

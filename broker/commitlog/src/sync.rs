@@ -216,7 +216,7 @@ mod tests {
         log::tests::{many, one},
     };
 
-    /// How long each file was when it was synced last.
+    /// How long each file was when it was synced last. A synced directory has the length 0.
     #[derive(Debug, Default)]
     struct Synced(Mutex<BTreeMap<std::path::PathBuf, u64>>);
 
@@ -231,7 +231,8 @@ mod tests {
             Ok(())
         }
 
-        fn sync_directory(&self, _path: &Path) -> io::Result<()> {
+        fn sync_directory(&self, path: &Path) -> io::Result<()> {
+            self.0.lock().unwrap().insert(path.into(), 0);
             Ok(())
         }
     }
@@ -318,6 +319,28 @@ mod tests {
             first.close();
             assert_eq!(task.run().is_ok(), is_deleted);
             assert_eq!(log.is_poisoned(), !is_deleted);
+        }
+    }
+
+    #[test]
+    fn first_sync_after_a_crash_covers_the_name_of_an_empty_segment() {
+        let dir = tempfile::tempdir().unwrap();
+        let mut log = Log::open(dir.path(), Config::default()).unwrap().0;
+        log.append(&[one(0, 0, 1)]).unwrap();
+        log.sync().unwrap();
+        log.roll(Offset(1)).unwrap();
+        drop(log);
+
+        let disk = Arc::new(Synced::default());
+        let mut config = Config::default();
+        config.resources.disk = disk.clone();
+        let mut log = Log::open(dir.path(), config).unwrap().0;
+        assert!(log.begin_sync().unwrap().is_none());
+        for (offset, covers_names) in [(1, true), (2, false)] {
+            log.append(&[one(offset, 0, 1)]).unwrap();
+            log.sync().unwrap();
+            let synced = disk.0.lock().unwrap().remove(dir.path());
+            assert_eq!(synced.is_some(), covers_names);
         }
     }
 
