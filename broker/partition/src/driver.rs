@@ -296,6 +296,9 @@ impl Driver {
             Job::DescribeProducers { partition, answer } => self.with(partition, |hosted| {
                 let _unheard = answer.send(hosted.local.machine().producers().active().collect());
             }),
+            Job::CopyProducers { partition, answer } => self.with(partition, |hosted| {
+                let _unheard = answer.send(hosted.local.all_producers().cloned());
+            }),
             Job::FollowerAt {
                 partition,
                 from,

@@ -22,6 +22,11 @@ impl Local {
         Some((tier.manifest.filter(|_| below <= tier.end())?, below))
     }
 
+    /// `None` while this replica may lack some.
+    pub fn all_producers(&self) -> Option<&Producers> {
+        (self.fault.is_none() && self.uncounted_below().is_none()).then(|| self.machine.producers())
+    }
+
     /// Takes over the producers of the slab that has the record before `below`. A stale answer is ignored.
     pub fn inherit(&mut self, older: Producers, below: Offset) {
         if self.counted_from.take_if(|from| *from == below).is_some() {
@@ -41,16 +46,14 @@ impl Local {
     /// It also falls, as when a promoted mirror forgets the producers of its source.
     pub fn next_tiered_producers(&self) -> Option<TieredProducers> {
         let manifest = self.tier?.manifest?;
-        let newest = self.machine.producers().newest_id();
+        let newest = self.all_producers()?.newest_id();
         let next = TieredProducers {
             end: Offset(manifest.end),
             ids_below: newest.map_or(0, |id| id.saturating_add(1)),
         };
         let is_news = (self.tiered_producers)
             .is_none_or(|known| known.end < next.end || known.ids_below > next.ids_below);
-        let knows_all =
-            self.machine.is_leading() && self.fault.is_none() && self.uncounted_below().is_none();
-        (is_news && knows_all).then_some(next)
+        (is_news && self.machine.is_leading()).then_some(next)
     }
 
     /// As [`Self::lacks_producers`], but also while a follower's metadata lack the manifest with its leader's start.

@@ -300,11 +300,12 @@ impl Producers {
         });
     }
 
-    /// Adds the producers of `older`, with their batches that begin below `below`. No open transaction is added.
+    /// Adds the producers of `older`, with their batches and markers below `below`. No open transaction is added.
     pub fn inherit(&mut self, older: Self, below: Offset) {
         let mut missing: Vec<_> = older.by_id.into_iter().collect();
         missing.retain_mut(|(id, older)| {
             older.batches.retain(|seen| seen.placed.base_offset < below);
+            older.marker.take_if(|marker| marker.offset >= below);
             let Some(known) = self.by_id.get_mut(id) else {
                 return older.newest().is_some();
             };

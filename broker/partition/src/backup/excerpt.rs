@@ -4,10 +4,13 @@ use std::ops::Range;
 use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
+use machine::replica::producers::Producers;
 use model::batch::txn::Aborted;
 use model::{Epoch, Offset};
+use tokio::sync::oneshot;
 
 use super::{Commitment, Noted};
+use crate::driver::Job;
 use crate::{Handle, Pool, ReadError};
 
 /// A log in one leader epoch. Every method that reads fails with [`ReadError::NotLeader`] once that epoch is over.
@@ -116,6 +119,15 @@ impl Excerpt {
             Ok(aborted)
         })
         .await
+    }
+
+    /// The leader's present producers. `None` if it has not loaded the tiered ones.
+    pub(crate) async fn producers(&self) -> Result<Option<Producers>, ReadError> {
+        let (partition, (answer, answered)) = (self.replica.partition(), oneshot::channel());
+        let job = Job::CopyProducers { partition, answer };
+        self.replica.0.mailbox.send(job);
+        let producers = answered.await.ok().flatten();
+        self.commitment().map(|_| producers)
     }
 
     async fn blocking<T: Send + 'static>(

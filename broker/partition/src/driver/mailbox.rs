@@ -102,6 +102,11 @@ pub(crate) enum Job {
         partition: TopicPartition,
         answer: oneshot::Sender<Vec<ActiveProducer>>,
     },
+    /// Answered with [`replica::Local::all_producers`].
+    CopyProducers {
+        partition: TopicPartition,
+        answer: oneshot::Sender<Option<Producers>>,
+    },
     /// A follower says how far it has come.
     FollowerAt {
         partition: TopicPartition,

@@ -90,7 +90,7 @@ impl Remote {
     /// The summary at the end of `slabs`, which are the first ones of a manifest. `local` must have the same history.
     ///
     /// It goes on from the last sound footer, over the batches of the local log or of the later slabs. The status gets each
-    /// damaged object, and the loss if neither has the batches.
+    /// damaged object, and the loss if neither has the batches and the leader does not remember their producers.
     ///
     /// # Errors
     /// A request or a local read has failed. Damage is no error.
@@ -133,6 +133,12 @@ impl Remote {
                 }
                 replayed => replayed?,
             }
+        }
+        if let Some((below, local)) = summary.lost_below.zip(local)
+            && let Some(present) = local.producers().await.map_err(of_local)?
+        {
+            summary.producers.inherit(present, below);
+            summary.lost_below = None;
         }
         if let Some(below) = summary.lost_below {
             tracing::error!(%partition, %below, "the producers that last wrote before this offset are lost with a damaged slab; a new replica stores their retries twice");

@@ -73,12 +73,22 @@ async fn the_local_log_stands_in_for_a_missing_slab() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_status_names_lost_producers_and_waiting_records_are_kept() {
+async fn the_leader_remembers_the_producers_of_a_missing_slab_that_has_left_the_disk() {
     let mut rig = Rig::with_summaries().await;
     rig.delete_below(2).await;
     rig.slabs()[1].object.id = Uuid::max();
-    assert_eq!(rig.next_summary().await, (Some(2), vec![3]));
-    let loss = "producers that last wrote before offset 2";
+    assert_eq!(rig.next_summary().await, (Some(2), vec![1, 2, 3]));
+    let status = rig.status();
+    assert!(status.contains("is missing") && !status.contains("producers"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_status_names_lost_producers() {
+    let mut rig = Rig::with_summaries().await;
+    rig.slabs()[1].object.id = Uuid::max();
+    let (slabs, remote) = (rig.slabs().clone(), rig.broker.roster().remote().clone());
+    remote.summary(PARTITION, &slabs, None).await.unwrap();
+    let loss = "producers that last wrote before offset 4";
     assert!(rig.status().contains(loss), "{}", rig.status());
 
     let (start, manifest) = (Offset(0), rig.manifest.as_ref().map(|of| of.0));
