@@ -14,7 +14,8 @@ pub(crate) async fn release(guarded: &Guarded) -> Result<(), NotReady> {
     };
     let deletion = Deletion {
         end: below.0,
-        log_end: guarded.replica.progress().borrow().high_watermark.0,
+        // A new leader's high watermark may be far below the acknowledged records.
+        log_end: guarded.replica.progress().borrow().log_end.0,
     };
     // Every group goes on reading while one of them makes retention wait.
     if guarded.groups.len() > 1 {
