@@ -281,9 +281,9 @@ impl Backup<'_> {
 
     /// Returns whether the point is whole. It follows at least `acknowledged` steps of the chain.
     fn check_point(&self, held: &Held, acknowledged: usize, point: &Value) -> bool {
-        if point["behind"]["count"] != 0 {
+        let is_whole = point["behind"]["count"] == 0;
+        if !is_whole {
             check::excuse(&NOT_WHOLE);
-            return false;
         }
         let time_ms = point["time_ms"].as_i64().unwrap_or_default();
         let by_time = match self.has_clock_steps() {
@@ -291,7 +291,7 @@ impl Backup<'_> {
             false => self.chain.acknowledged_before(time_ms),
         };
         (self.chain).check_instant(held, acknowledged.max(by_time), point);
-        true
+        is_whole
     }
 
     /// The time of a point is that of the controller's clock.

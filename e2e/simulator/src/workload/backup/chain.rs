@@ -118,7 +118,7 @@ impl Chain {
         ends
     }
 
-    /// `len_min` steps were acknowledged before the point.
+    /// `len_min` steps were acknowledged before the point. The logs that the point calls behind are left out.
     pub(super) fn check_instant(&self, held: &Held, len_min: usize, point: &Value) {
         let Held { ends, queues } = held;
         let steps = self.steps.borrow();
@@ -130,7 +130,8 @@ impl Chain {
                 queues.get(name).is_some_and(|bodies| bodies.contains(body))
             }
         };
-        let len = steps.iter().take_while(is_held).count();
+        let is_no_gap = |step: &&(Step, i64)| is_held(step) || step.0.is_in(&point["behind"]);
+        let len = steps.iter().take_while(is_no_gap).count();
         let of_all = steps.len();
         trace::note("backup", format_args!("it has {len} of {of_all} steps"));
         let Some(lacking) = steps.get(len) else {
@@ -172,6 +173,22 @@ impl Chain {
         };
         trace::note("chain", format_args!("step {index} is {text}"));
         self.steps.borrow_mut().push((step, time::wall_ms()));
+    }
+}
+
+impl Step {
+    /// Whether its log may be in this list of the admin API.
+    fn is_in(&self, logs: &Value) -> bool {
+        let names = Vec::from_iter(logs["first"].as_array().into_iter().flatten());
+        let is_own = |name: &str| match self {
+            Self::Record(partition, _) => name == format!("partition {partition}"),
+            Self::Message(queue, _) => {
+                name == format!("queue {queue} in /") || name.contains("quorum queues of shard")
+            }
+            Self::Topic(_) | Self::Queue(_) => false,
+        };
+        logs["count"].as_u64() > Some(names.len() as u64)
+            || names.iter().filter_map(|name| name.as_str()).any(is_own)
     }
 }
 

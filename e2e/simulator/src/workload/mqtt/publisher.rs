@@ -18,6 +18,8 @@ use crate::world::World;
 
 /// A connection that has ended waits so long for its confirms.
 const CONFIRM_WAIT: Duration = Duration::from_secs(2);
+/// A part of the log line of a broker whose fence has ended.
+const RETURNS: &str = "broker is in epoch";
 
 struct Publisher<'a> {
     world: &'a World,
@@ -32,6 +34,7 @@ struct Publisher<'a> {
 #[derive(Clone)]
 struct Server {
     id: i32,
+    name: Rc<str>,
     process: Weak<Process>,
     since: Duration,
 }
@@ -125,16 +128,20 @@ impl Server {
         let process = broker.process();
         Self {
             id: broker.id,
+            name: Rc::clone(&broker.host.name),
             process: process.as_ref().map_or_else(Weak::new, Rc::downgrade),
             since,
         }
     }
 
-    /// It has ended, or the controller has given it up.
+    /// It has ended, or the controller has given it up. A broker that does not know of its fence yet still takes connections.
     fn has_failed(&self) -> bool {
         let words = format!("fenced broker={} ", self.id);
         let is_fenced = trace::with_lines(|lines| {
-            let mut recent = lines.iter().rev().take_while(|line| line.at >= self.since);
+            let is_return =
+                |line: &trace::Line| line.source == self.name && line.text.contains(RETURNS);
+            let mut recent =
+                (lines.iter().rev()).take_while(|line| line.at >= self.since || !is_return(line));
             recent.any(|line| line.text.contains(&words))
         });
         is_fenced
