@@ -86,8 +86,10 @@ async fn the_leader_remembers_the_producers_of_a_missing_slab_that_has_left_the_
 async fn the_status_names_lost_producers() {
     let mut rig = Rig::with_summaries().await;
     rig.slabs()[1].object.id = Uuid::max();
+    // This stores the manifest with the missing slab.
+    rig.next_summary().await;
     let (slabs, remote) = (rig.slabs().clone(), rig.broker.roster().remote().clone());
-    remote.summary(PARTITION, &slabs, None).await.unwrap();
+    remote.summary(PARTITION, &slabs[..2], None).await.unwrap();
     let loss = "producers that last wrote before offset 4";
     assert!(rig.status().contains(loss), "{}", rig.status());
 
