@@ -80,9 +80,14 @@ pub fn sync_parents(directory: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// Creates a directory, and perhaps its parent. It also syncs one that exists, because a process may have died before its sync.
+/// Creates a directory, and perhaps its parent. It also syncs one that exists and the names in it, because a process may have
+/// died before its sync.
 pub fn create_directory(directory: &Path) -> io::Result<()> {
+    let existed = directory.is_dir();
     fs::create_dir_all(directory)?;
+    if existed {
+        sync_directory(directory)?;
+    }
     sync_parents(directory)
 }
 

@@ -42,6 +42,24 @@ fn a_file_survives_only_with_a_sync_of_its_content_and_of_each_name_on_its_path(
 }
 
 #[test]
+fn a_directory_that_is_created_again_keeps_the_rename_of_a_crashed_process() {
+    let root = tempfile::tempdir().unwrap();
+    let volume = Volume::mount(root.path(), false).unwrap();
+    let directory = root.path().join("wal");
+    create_directory(&directory).unwrap();
+    replace(&directory.join("spare"), b"").unwrap();
+    fs::rename(directory.join("spare"), directory.join("active")).unwrap();
+
+    create_directory(&directory).unwrap();
+    write_synced(&directory.join("active"), "acknowledged");
+    volume
+        .restore(volume.remains(&mut worst()).unwrap())
+        .unwrap();
+
+    assert_eq!(fs::read(directory.join("active")).unwrap(), b"acknowledged");
+}
+
+#[test]
 fn a_planned_loss_comes_before_its_sync_takes_effect() {
     let root = tempfile::tempdir().unwrap();
     let (volume, file) = (
