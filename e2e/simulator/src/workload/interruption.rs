@@ -1,9 +1,9 @@
-//! Kills a broker in the middle of an administrator's action, which is too short for the drawn faults to meet it often.
+//! Kills or pauses a broker in the middle of an administrator's action, which is too short for the drawn faults to meet it often.
 
 use std::pin::pin;
 use std::rc::Rc;
 
-use futures::future::{Either, select};
+use futures::future::{Either, join, select};
 use simulated_os::{random, time, trace};
 
 use crate::cluster::{Broker, Cluster};
@@ -29,6 +29,28 @@ pub(super) async fn around<T>(
     let (Either::Left((outcome, _)) | Either::Right((outcome, _))) =
         select(pin!(action), pin!(strike)).await;
     outcome
+}
+
+/// Now and then begins the action just after a broker has stopped to answer, while the faults last.
+pub(super) async fn beside_pause<T>(world: &World, action: impl Future<Output = T>) -> T {
+    let broker = world.cluster.any_broker();
+    let victim = broker.process().zip(world.prolong_load());
+    let Some((process, prolongation)) = victim.filter(|_| random::one_in(2)) else {
+        return action.await;
+    };
+    let name = &broker.host.name;
+    trace::note("fault", format_args!("{name} is paused before an action"));
+    let pause = process.pause();
+    let absence = async move {
+        time::sleep(random::millis(2_000..=8_000)).await;
+        trace::note("fault", format_args!("{name} is resumed"));
+        drop((pause, prolongation));
+    };
+    let late_action = async {
+        time::sleep(random::millis(0..=1_000)).await;
+        action.await
+    };
+    join(absence, late_action).await.1
 }
 
 async fn next_logger(cluster: &Cluster) -> &Rc<Broker> {

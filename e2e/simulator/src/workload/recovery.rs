@@ -52,7 +52,7 @@ async fn run(world: Rc<World>) {
     .await;
     cluster.await_whole().await;
 
-    let spared = random::below(3) as i32;
+    let spared = spared_voter(cluster).await;
     let is_lost = |broker: &&Rc<Broker>| broker.id < 3 && broker.id != spared;
     let (lost, kept): (Vec<_>, Vec<_>) = cluster.brokers.iter().partition(is_lost);
     let permits: Vec<_> = lost.iter().map(|broker| broker.permit_exits()).collect();
@@ -84,6 +84,13 @@ async fn run(world: Rc<World>) {
     for history in &histories {
         records::read_each_replica(&world, history).await;
     }
+}
+
+/// Often the controller, which has a log and two voters that answer, but no quorum.
+async fn spared_voter(cluster: &Cluster) -> i32 {
+    let controller = admin::get(cluster, "/v1/cluster").await["controller"].as_i64();
+    let controller = controller.filter(|_| random::one_in(2));
+    controller.unwrap_or_else(|| random::below(3) as i64) as i32
 }
 
 async fn force(cluster: &Cluster, kept: &[&Rc<Broker>]) {

@@ -12,7 +12,7 @@ use kafka_wire::messages::{metadata, sasl_authenticate, sasl_handshake};
 use serde_json::{Value, json};
 use simulated_os::{random, time};
 
-use super::Workload;
+use super::{Workload, interruption};
 use crate::check::{self, Excuse};
 use crate::client::kafka::{Client, Error, topic};
 use crate::client::mqtt::{self, PASSWORD};
@@ -106,7 +106,11 @@ async fn revoke_all(world: &World) {
             let devices = brokers()
                 .filter(|_| loses_permission)
                 .map(|broker| devices::subscribe(&user, broker));
-            join3(revoke(world, &user), join_all(probes), join_all(devices)).await;
+            let revocation = async {
+                time::sleep(random::millis(0..=3_000)).await;
+                interruption::beside_pause(world, revoke(world, &user)).await;
+            };
+            join3(revocation, join_all(probes), join_all(devices)).await;
             revoked.extend(loses_acl.then_some(user));
         }
         back_off().await;
@@ -123,7 +127,6 @@ async fn revoke_all(world: &World) {
 }
 
 async fn revoke(world: &World, user: &User) {
-    time::sleep(random::millis(0..=3_000)).await;
     let binding =
         |is_deny| json!([{"principal": format!("User:{}", user.name), "acl": acl(is_deny)}]);
     let (method, path, body) = match user.revocation {
