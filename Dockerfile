@@ -1,5 +1,5 @@
 # The image of the operator and the brokers, for amd64 and arm64. See docs/install.md.
-FROM rust:1.95-bookworm AS build
+FROM rust:1.100-bookworm AS build
 # Python writes the bill of materials. Its version does not change the image.
 # hadolint ignore=DL3008
 RUN apt-get update && apt-get install -y --no-install-recommends python3 && rm -rf /var/lib/apt/lists/*

@@ -49,7 +49,7 @@ def recorded(target: Path) -> dict[str, tuple[str, int]]:
         record = json.loads((target / RECORD).read_text())
     except (OSError, ValueError):
         return {}
-    if any(stamp.stat().st_mtime_ns > ended for stamp in target.glob("*/.fingerprint/*/invoked.timestamp")):
+    if any(stamp.stat().st_mtime_ns > ended for stamp in target.glob("*/build/*/*/fingerprint/invoked.timestamp")):
         return {}
     return {name: (digest, seen_ns) for name, (digest, seen_ns) in record.items()}
 

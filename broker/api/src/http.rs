@@ -59,6 +59,10 @@ pub fn builder(tls: &Tls) -> Result<reqwest::ClientBuilder, InvalidTls> {
 /// # Errors
 /// PEM text that cannot be used.
 pub fn client_config(tls: &Tls) -> Result<ClientConfig, InvalidTls> {
+    #[expect(
+        deprecated,
+        reason = "ring is the one provider: see docs/internals/cluster.md"
+    )]
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let config = ClientConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()?

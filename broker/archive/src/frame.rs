@@ -45,13 +45,12 @@ pub fn crc(bytes: &[u8]) -> u32 {
 pub(crate) fn encode<T: Framed>(value: &T, mut object: Vec<u8>) -> Result<Vec<u8>, Error> {
     let start = object.len();
     object.resize(start + HEADER_BYTES, 0);
-    let object = postcard::to_extend(value, object).ok();
-    let Some(mut object) = object.filter(|object| object.len() as u64 <= OBJECT_BYTES_MAX) else {
+    if postcard::to_extend(value, &mut object).is_err() || object.len() as u64 > OBJECT_BYTES_MAX {
         return Err(Error::new(format!(
             "an index of the backup exceeds {} MiB: exclude topics from the backup, or shorten their retention",
             OBJECT_BYTES_MAX >> 20
         )));
-    };
+    }
     let frame = &mut object[start..];
     let len = (frame.len() - HEADER_BYTES) as u32;
     frame[4..8].copy_from_slice(&T::KIND);

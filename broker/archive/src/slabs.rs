@@ -130,7 +130,7 @@ fn id_at(time_ms: i64) -> Uuid {
 }
 
 fn mark(log: LogKey) -> u32 {
-    frame::crc(&postcard::to_extend(&log, Vec::new()).unwrap_or_default())
+    frame::crc(&postcard::to_vec(&log).unwrap_or_default())
 }
 
 /// Whether the object's id has the mark of the log.

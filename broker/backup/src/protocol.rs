@@ -142,7 +142,7 @@ impl broker_peer::Question for Question {
 
 impl<T: Serialize> Encode<T> for Postcard {
     fn encode(value: &T) -> Bytes {
-        postcard::to_allocvec(value).unwrap_or_default().into()
+        postcard::to_vec(value).unwrap_or_default().into()
     }
 }
 

@@ -71,7 +71,15 @@ impl Authority {
     ) -> std::io::Result<Stream> {
         let mut roots = RootCertStore::empty();
         roots.add(self.0.der().clone()).unwrap();
-        let builder = ClientConfig::builder().with_root_certificates(roots);
+        #[expect(
+            deprecated,
+            reason = "ring is the one provider: see docs/internals/cluster.md"
+        )]
+        let provider = Arc::new(rustls::crypto::ring::default_provider());
+        let builder = ClientConfig::builder_with_provider(provider)
+            .with_safe_default_protocol_versions()
+            .unwrap()
+            .with_root_certificates(roots);
         let config = match identity.map(str::as_bytes) {
             None => builder.with_no_client_auth(),
             Some(pem) => {

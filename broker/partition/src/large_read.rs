@@ -110,7 +110,7 @@ impl LargeReplies {
 
     fn count(self: &Arc<Self>, bytes: usize) -> Option<Counted> {
         let add = |held| (held < PROCESS.level().bound(self.bytes_max)).then_some(held + bytes);
-        self.bytes.fetch_update(Relaxed, Relaxed, add).ok()?;
+        self.bytes.try_update(Relaxed, Relaxed, add).ok()?;
         Some(Counted {
             replies: self.clone(),
             bytes,

@@ -139,7 +139,7 @@ impl Pressure {
             left => Some(left.saturating_sub(bytes as u64)),
         };
         let grace = &self.grace_bytes;
-        grace.fetch_update(Ordering::Relaxed, Ordering::Relaxed, take) != Err(0)
+        grace.try_update(Ordering::Relaxed, Ordering::Relaxed, take) != Err(0)
     }
 
     pub(crate) fn anywhere(&self) -> watch::Receiver<Option<Shortage>> {

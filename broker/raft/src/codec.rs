@@ -11,7 +11,7 @@ use std::io;
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use openraft::EmptyNode;
-use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, VoteRequest, VoteResponse};
+use openraft::raft::{AppendEntriesRequest, AppendError, AppendResult, VoteRequest, VoteResponse};
 
 use super::rejoin::Standing;
 use super::types::{
@@ -218,28 +218,48 @@ pub(super) fn append(bytes: &mut Bytes) -> Result<AppendEntriesRequest<TypeConfi
     })
 }
 
-pub(super) fn put_appended(out: &mut BytesMut, response: &AppendEntriesResponse<TypeConfig>) {
-    match response {
-        AppendEntriesResponse::Success => out.put_u8(1),
-        AppendEntriesResponse::PartialSuccess(last) => {
-            out.put_u8(2);
-            put_log_id(out, last.as_ref());
+/// The entries before and at the end of an append. The answer on the wire leaves both out.
+#[derive(Clone, Copy)]
+pub(super) struct Span {
+    pub(super) previous: Option<LogId>,
+    pub(super) last: Option<LogId>,
+}
+
+impl Span {
+    pub(super) fn of(append: &AppendEntriesRequest<TypeConfig>) -> Self {
+        let last = append.entries.last().map(|entry| entry.log_id);
+        Self {
+            previous: append.prev_log_id,
+            last: last.or(append.prev_log_id),
         }
-        AppendEntriesResponse::Conflict => out.put_u8(3),
-        AppendEntriesResponse::HigherVote(vote) => {
+    }
+}
+
+pub(super) fn put_appended(out: &mut BytesMut, span: Span, result: &AppendResult<TypeConfig>) {
+    match result {
+        Ok(reached) if *reached == span.last => out.put_u8(1),
+        Ok(reached) => {
+            out.put_u8(2);
+            put_log_id(out, reached.as_ref());
+        }
+        Err(AppendError::Conflict { .. }) => out.put_u8(3),
+        Err(AppendError::HigherVote(vote)) => {
             out.put_u8(4);
             put_vote(out, vote);
         }
     }
 }
 
-pub(super) fn appended(bytes: &mut Bytes) -> Result<AppendEntriesResponse<TypeConfig>> {
+pub(super) fn appended(bytes: &mut Bytes, span: Span) -> Result<AppendResult<TypeConfig>> {
     let malformed = Malformed("append response");
     Ok(match bytes.try_get_u8().map_err(|_| malformed)? {
-        1 => AppendEntriesResponse::Success,
-        2 => AppendEntriesResponse::PartialSuccess(optional_log_id(bytes)?),
-        3 => AppendEntriesResponse::Conflict,
-        4 => AppendEntriesResponse::HigherVote(vote(bytes)?),
+        1 => Ok(span.last),
+        2 => Ok(optional_log_id(bytes)?),
+        3 => Err(AppendError::Conflict {
+            log_id: span.previous.unwrap_or_else(|| log_id(0, 0)),
+            hint: None,
+        }),
+        4 => Err(AppendError::HigherVote(vote(bytes)?)),
         _ => return Err(malformed),
     })
 }
@@ -247,14 +267,14 @@ pub(super) fn appended(bytes: &mut Bytes) -> Result<AppendEntriesResponse<TypeCo
 pub(super) fn put_vote_request(out: &mut BytesMut, request: &VoteRequest<TypeConfig>) {
     put_vote(out, &request.vote);
     put_log_id(out, request.last_log_id.as_ref());
-    out.put_u8(u8::from(request.leadership_transfer));
+    out.put_u8(u8::from(request.leadership_transfer_from.is_some()));
 }
 
-pub(super) fn vote_request(bytes: &mut Bytes) -> Result<VoteRequest<TypeConfig>> {
-    let mut request = VoteRequest::new(vote(bytes)?, optional_log_id(bytes)?);
+/// Also returns whether the leader of the term before has asked for this election.
+pub(super) fn vote_request(bytes: &mut Bytes) -> Result<(VoteRequest<TypeConfig>, bool)> {
+    let request = VoteRequest::new(vote(bytes)?, optional_log_id(bytes)?);
     let transfer = bytes.try_get_u8().map_err(|_| Malformed("vote request"))?;
-    request.leadership_transfer = transfer != 0;
-    Ok(request)
+    Ok((request, transfer != 0))
 }
 
 pub(super) fn put_vote_response(out: &mut BytesMut, response: &VoteResponse<TypeConfig>) {

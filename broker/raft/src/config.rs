@@ -53,7 +53,7 @@ impl Config {
 /// After a leader was last heard, its voters refuse to elect another for about this time.
 pub(super) const ELECTION_TIMEOUT_MS: u64 = 170;
 pub(super) const ELECTION_TIMEOUT: Duration = Duration::from_millis(ELECTION_TIMEOUT_MS);
-/// How long a candidate waits for a vote, which waits for the voter's disk. See [`super::runtime`].
+/// How long a candidate waits for a vote, which waits for the voter's disk.
 pub(super) const VOTE_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// What openraft is told about one group.
@@ -79,7 +79,7 @@ pub(super) fn openraft_config(id: GroupId) -> io::Result<openraft::Config> {
         install_snapshot_timeout: 60_000,
         // Nothing tells the replication that a follower is back, and a try that fails costs a look-up:
         // the mesh knows who is connected.
-        backoff: "20ms 50ms 100ms ..100ms".to_owned(),
+        backoff: Some("20ms 50ms 100ms ..100ms".to_owned()),
         // A member that lost its disk has less than it said (see [`super::rejoin`]).
         allow_log_reversion: Some(true),
         ..openraft::Config::default()

@@ -15,7 +15,7 @@ use broker_runtime::clock::sleep;
 use model::BrokerId;
 use openraft::EmptyNode;
 use openraft::network::RaftNetworkFactory;
-use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse};
+use openraft::raft::AppendEntriesRequest;
 use openraft::storage::{RaftLogReader, RaftStateMachine};
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
@@ -156,9 +156,9 @@ impl Seeder {
                 .start_append(&append)
                 .await
                 .map_err(io::Error::other)?;
-            if last.is_none() || answer != AppendEntriesResponse::Success {
+            if last.is_none() || answer != Ok(last) {
                 return Err(io::Error::other(format!(
-                    "entry {next} got the answer {answer}"
+                    "entry {next} got the answer {answer:?}"
                 )));
             }
             previous = last;

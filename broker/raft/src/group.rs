@@ -230,7 +230,10 @@ impl Group {
             committed: seen.local_committed.map(|id| id.index),
             voters: membership.voter_ids().map(types::broker_id).collect(),
             changing: membership.get_joint_config().len() > 1,
-            learners: membership.learner_ids().map(types::broker_id).collect(),
+            learners: membership
+                .non_write_voter_ids()
+                .map(types::broker_id)
+                .collect(),
         }
     }
 

@@ -15,8 +15,8 @@ use futures::{Stream, StreamExt};
 use openraft::errors::{RPCError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::network::{RPCOption, RaftNetworkFactory, RaftNetworkV2};
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendResult,
-    TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendResult, SnapshotResponse, TransferLeaderRequest,
+    TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use openraft::type_config::alias::SnapshotOf;
 use openraft::{EmptyNode, OptionalSend};
@@ -24,12 +24,12 @@ use openraft::{EmptyNode, OptionalSend};
 use super::GroupId;
 use super::campaign::{Campaign, Stage};
 use super::codec::{self, Malformed};
-use super::config::ELECTION_TIMEOUT;
+use super::config::{ELECTION_TIMEOUT, VOTE_TIMEOUT};
 use super::damage::{Damage, Found, is_damage};
 use super::outgoing::{self, Outgoing};
 use super::rejoin::Standing;
 use super::snapshot::Stored;
-use super::types::{TypeConfig, Vote, broker_id, log_id};
+use super::types::{TypeConfig, Vote, broker_id};
 use model::BrokerId;
 
 mod commit_notice;
@@ -164,14 +164,13 @@ impl Client {
     pub(super) fn start_append(
         &self,
         append: &AppendEntriesRequest<TypeConfig>,
-    ) -> impl Future<Output = Result<AppendEntriesResponse<TypeConfig>, Failure>> + Send + use<>
-    {
+    ) -> impl Future<Output = Result<AppendResult<TypeConfig>, Failure>> + Send + use<> {
         let mut out = request(APPEND, self.group);
         codec::put_append(&mut out, append);
-        let client = self.clone();
+        let (client, span) = (self.clone(), codec::Span::of(append));
         async move {
             let mut reply = client.call(out).await?;
-            Ok(codec::appended(&mut reply)?)
+            Ok(codec::appended(&mut reply, span)?)
         }
     }
 
@@ -179,10 +178,12 @@ impl Client {
         &self,
         kind: u8,
         vote: &VoteRequest<TypeConfig>,
+        within: Duration,
     ) -> Result<VoteResponse<TypeConfig>, Failure> {
         let mut out = request(kind, self.group);
         codec::put_vote_request(&mut out, vote);
-        let mut reply = self.call(out).await?;
+        let answered = timeout(within, self.call(out)).await;
+        let mut reply = answered.map_err(|_| peer::Error::Timeout(self.to))??;
         Ok(codec::vote_response(&mut reply)?)
     }
 
@@ -252,7 +253,7 @@ impl RaftNetworkV2<TypeConfig> for Client {
         &mut self,
         append: AppendEntriesRequest<TypeConfig>,
         _option: RPCOption,
-    ) -> Result<AppendEntriesResponse<TypeConfig>, RPCError<TypeConfig>> {
+    ) -> Result<AppendResult<TypeConfig>, RPCError<TypeConfig>> {
         Ok(self.start_append(&append).await?)
     }
 
@@ -265,7 +266,7 @@ impl RaftNetworkV2<TypeConfig> for Client {
     ) -> BoxFuture<
         's,
         Result<
-            BoxStream<'s, Result<StreamAppendResult<TypeConfig>, RPCError<TypeConfig>>>,
+            BoxStream<'s, Result<AppendResult<TypeConfig>, RPCError<TypeConfig>>>,
             RPCError<TypeConfig>,
         >,
     >
@@ -281,17 +282,12 @@ impl RaftNetworkV2<TypeConfig> for Client {
         };
         let answers = appends
             .map(move |append| {
-                let prev = append.prev_log_id;
-                let last = append.entries.last().map(|e| e.log_id).or(prev);
+                let last = codec::Span::of(&append).last;
                 let answer = client.start_append(&append);
                 async move {
-                    let response = answer.await?;
-                    let whole = match &response {
-                        AppendEntriesResponse::PartialSuccess(reached) => *reached == last,
-                        _ => true,
-                    };
-                    let prev = prev.or_else(|| Some(log_id(0, 0)));
-                    Ok((response.into_stream_result(prev, last), whole))
+                    let result = answer.await?;
+                    let is_whole = result == Ok(last);
+                    Ok((result, is_whole))
                 }
             })
             .buffered(APPENDS_IN_FLIGHT)
@@ -299,7 +295,7 @@ impl RaftNetworkV2<TypeConfig> for Client {
                 let item = if *ended {
                     None
                 } else {
-                    *ended = !matches!(answer, Ok((Ok(_), true)));
+                    *ended = !matches!(answer, Ok((_, true)));
                     Some(answer.map(|(result, _)| result))
                 };
                 std::future::ready(item)
@@ -314,7 +310,7 @@ impl RaftNetworkV2<TypeConfig> for Client {
         _option: RPCOption,
     ) -> Result<VoteResponse<TypeConfig>, RPCError<TypeConfig>> {
         let _asking = self.campaign.ask(vote.vote);
-        Ok(self.ask_for_vote(VOTE, &vote).await?)
+        Ok(self.ask_for_vote(VOTE, &vote, VOTE_TIMEOUT).await?)
     }
 
     async fn pre_vote(
@@ -323,8 +319,7 @@ impl RaftNetworkV2<TypeConfig> for Client {
         _option: RPCOption,
     ) -> Result<VoteResponse<TypeConfig>, RPCError<TypeConfig>> {
         // A pre-vote needs no sync, and a late grant would start an election that is no longer needed.
-        let answer = timeout(ELECTION_TIMEOUT, self.ask_for_vote(PRE_VOTE, &vote)).await;
-        Ok(answer.unwrap_or(Err(Failure::Peer(peer::Error::Timeout(self.to))))?)
+        Ok(self.ask_for_vote(PRE_VOTE, &vote, ELECTION_TIMEOUT).await?)
     }
 
     async fn full_snapshot(

@@ -1,10 +1,4 @@
-//! The broker's tasks and clock as openraft's runtime, with one change: a vote request may take [`VOTE_TIMEOUT`].
-//!
-//! openraft cuts a vote request at `election_timeout_min`, and a voter answers only after a sync. Raising that setting is no
-//! remedy: it must stay below `election_timeout_max`, which is also the lease that delays every fail-over. So the
-//! runtime recognises that timeout by its length, [`ELECTION_TIMEOUT`], and extends it. openraft uses the same length for
-//! pre-votes, which [`super::network`] cuts itself, and for offers of the leadership. `tests::slow_disks` fails if a new
-//! version of openraft times its votes in another way.
+//! The broker's tasks and clock as openraft's runtime.
 
 use std::ops::{Add, AddAssign, Sub, SubAssign};
 use std::time::Duration;
@@ -12,8 +6,6 @@ use std::time::Duration;
 use broker_runtime::{clock, task};
 use openraft::{AsyncRuntime, OptionalSend};
 use openraft_rt_tokio::TokioRuntime as Tokio;
-
-use super::config::{ELECTION_TIMEOUT, VOTE_TIMEOUT};
 
 #[derive(Debug)]
 pub(super) struct Runtime(Tokio);
@@ -35,10 +27,7 @@ impl AsyncRuntime for Runtime {
         duration: Duration,
         future: F,
     ) -> Self::Timeout<R, F> {
-        match duration == ELECTION_TIMEOUT {
-            true => clock::timeout(VOTE_TIMEOUT, future),
-            false => clock::timeout(duration, future),
-        }
+        clock::timeout(duration, future)
     }
 
     fn timeout_at<R, F: Future<Output = R> + OptionalSend>(
@@ -91,6 +80,14 @@ pub(super) struct Instant(tokio::time::Instant);
 impl openraft::Instant for Instant {
     fn now() -> Self {
         Self(clock::now())
+    }
+
+    fn checked_add(&self, duration: Duration) -> Option<Self> {
+        self.0.checked_add(duration).map(Self)
+    }
+
+    fn checked_sub(&self, duration: Duration) -> Option<Self> {
+        self.0.checked_sub(duration).map(Self)
     }
 }
 

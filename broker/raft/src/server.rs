@@ -121,20 +121,24 @@ impl Served {
                 if !self.follows(&append.vote) {
                     return Ok(ABSENT);
                 }
-                let response = self.raft.append_entries(append).await;
-                codec::put_appended(&mut reply, &response.map_err(io::Error::other)?);
+                let span = codec::Span::of(&append);
+                let result = self.raft.append_entries(append).await;
+                codec::put_appended(&mut reply, span, &result.map_err(io::Error::other)?);
             }
             VOTE | PRE_VOTE if !self.is_forced_to_vote(&request) && !self.votes().await => {
                 return Ok(ABSENT);
             }
             TRANSFER | LEADERLESS if !self.votes().await => return Ok(ABSENT),
             VOTE => {
-                let vote = codec::vote_request(&mut request)?;
+                let (mut vote, is_transfer) = codec::vote_request(&mut request)?;
+                if is_transfer {
+                    vote.leadership_transfer_from = self.leader_before(&vote.vote).await?;
+                }
                 let response = self.raft.vote(vote).await.map_err(io::Error::other)?;
                 codec::put_vote_response(&mut reply, &response);
             }
             PRE_VOTE => {
-                let vote = codec::vote_request(&mut request)?;
+                let (vote, _) = codec::vote_request(&mut request)?;
                 let asked_for = vote.vote.leader_id.term;
                 let response = self.raft.pre_vote(vote).await.map_err(io::Error::other)?;
                 // A leader that was killed before its disk had what the others have: it restarts, and
@@ -201,6 +205,15 @@ impl Served {
         Ok(held)
     }
 
+    /// The leader of the term before the candidate's, if this voter follows it. A term has one leader, and its
+    /// successor stands in the next term. So a transfer ends the lease of this leader only.
+    async fn leader_before(&self, candidate: &Vote) -> io::Result<Option<Vote>> {
+        let own = self.raft.with_raft_state(|state| *state.vote_ref()).await;
+        let before = candidate.leader_id.term.checked_sub(1);
+        let own = Some(own.map_err(io::Error::other)?);
+        Ok(own.filter(|own| own.committed && Some(own.leader_id.term) == before))
+    }
+
     fn stage(&self) -> Stage {
         self.store.campaign().stage(self.mesh.this_broker())
     }
@@ -217,7 +230,7 @@ impl Served {
         let candidate = codec::vote_request(&mut request.clone());
         let order = self.orders.of(self.group);
         order.is_some_and(|order| order.goal() == goal)
-            && candidate.is_ok_and(|candidate| candidate.last_log_id >= goal.last)
+            && candidate.is_ok_and(|(candidate, _)| candidate.last_log_id >= goal.last)
     }
 
     /// Whether this broker may vote. One that does not know yet finds out in a moment, at the start of

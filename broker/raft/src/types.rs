@@ -19,7 +19,7 @@ openraft::declare_raft_types!(
 );
 
 pub(super) type Entry = alias::EntryOf<TypeConfig>;
-pub(super) type EntryPayload = openraft::EntryPayload<Payload, u64, openraft::EmptyNode>;
+pub(super) type EntryPayload = openraft::EntryPayload<Payload, Membership>;
 pub(super) type LogId = alias::LogIdOf<TypeConfig>;
 pub(super) type Vote = alias::VoteOf<TypeConfig>;
 pub(super) type Membership = openraft::Membership<u64, openraft::EmptyNode>;

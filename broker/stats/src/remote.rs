@@ -165,5 +165,5 @@ impl Survey {
 }
 
 fn encode(value: &impl Serialize) -> Bytes {
-    postcard::to_allocvec(value).unwrap_or_default().into()
+    postcard::to_vec(value).unwrap_or_default().into()
 }

@@ -228,7 +228,7 @@ fn resource(draft: &Draft, name: &str) -> Value {
         }
     };
     let cluster = &envelope.cluster;
-    let namespace = Some(&cluster.namespace).filter(|_| envelope.is_remote);
+    let namespace = envelope.is_remote.then_some(&cluster.namespace);
     spec["clusterRef"] = mapping([
         ("name", json!(cluster.name)),
         ("namespace", json!(namespace)),

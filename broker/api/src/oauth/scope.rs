@@ -98,7 +98,7 @@ impl Pattern {
                 } else {
                     let value = claim(variable).filter(|value| !value.is_empty())?;
                     bytes += value.len();
-                    last += Some(value).filter(|_| bytes <= PATTERN_BYTES_MAX)?;
+                    last += (bytes <= PATTERN_BYTES_MAX).then_some(value)?;
                 }
                 rest = after;
             }

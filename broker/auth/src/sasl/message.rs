@@ -7,7 +7,7 @@ pub(super) fn plain(message: &[u8]) -> Option<(&str, &[u8])> {
     let is_valid = parts.next().is_none()
         && !password.is_empty()
         && (acting_as.is_empty() || acting_as == user);
-    Some((std::str::from_utf8(user).ok()?, password)).filter(|_| is_valid)
+    is_valid.then_some((std::str::from_utf8(user).ok()?, password))
 }
 
 /// The user that the client asks to act as, and its token.

@@ -112,7 +112,7 @@ impl Security {
         {
             return true;
         }
-        let current = Some(&credentials.scram).filter(|_| !credentials.is_derived);
+        let current = (!credentials.is_derived).then_some(&credentials.scram);
         let previous = previous
             .filter(|old| old.password_hash.is_empty())
             .map(|old| &old.scram);

@@ -158,7 +158,7 @@ impl Chunk {
                 Some(rare).filter(|rare| *rare != Rare::default()),
             );
             // Only a sequence of unknown length fails.
-            encoded = postcard::to_extend(&one, encoded).unwrap_or_default();
+            postcard::to_extend(&one, &mut encoded).unwrap_or_default();
         }
         let changes = entries.iter().map(|(_, idle)| idle.update_ms);
         Self {

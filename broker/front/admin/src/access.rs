@@ -210,7 +210,7 @@ fn by_permissions(
             "for a queue or an exchange, ask about read, write or alter",
         )
     })?;
-    let exchange = Some(asked.name.as_str()).filter(|_| asked.kind == AccessKind::Exchange);
+    let exchange = (asked.kind == AccessKind::Exchange).then_some(asked.name.as_str());
     // Permissions and scopes know the default exchange by this name.
     let name = if exchange == Some("") {
         "amq.default"

@@ -80,5 +80,8 @@ pub(crate) fn short_hash<'a>(parts: impl IntoIterator<Item = &'a [u8]>) -> Strin
         .into_iter()
         .fold(Sha256::new(), Sha256::chain_update)
         .finalize();
-    format!("{hash:.10x}")
+    hash.iter()
+        .take(5)
+        .map(|byte| format!("{byte:02x}"))
+        .collect()
 }

@@ -283,7 +283,7 @@ fn reports_that_all_name_the_first_delivery_give_no_receipt() {
         attempt,
         ..failure(
             &events[0],
-            Some(place(Place::INBOX, 0)).filter(|_| attempt == 0),
+            (attempt == 0).then_some(place(Place::INBOX, 0)),
             rejection,
         )
     };

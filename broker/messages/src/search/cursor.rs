@@ -37,7 +37,7 @@ impl Cursor {
             .map(|offset| offset.unwrap_or(-1))
             .collect();
         let stored: Stored = (VERSION, scope, self.is_backward, time_ms, offsets);
-        URL_SAFE_NO_PAD.encode(postcard::to_allocvec(&stored).unwrap_or_default())
+        URL_SAFE_NO_PAD.encode(postcard::to_vec(&stored).unwrap_or_default())
     }
 
     pub(super) fn decode(text: &str, scope: u32) -> Result<Self, ErrorBody> {

@@ -112,6 +112,10 @@ fn read(source: &Source) -> Result<Vec<u8>, Unusable> {
 
 impl Loaded {
     pub(super) fn build(material: Material, settings: &Settings) -> Result<Self, Unusable> {
+        #[expect(
+            deprecated,
+            reason = "ring is the one provider: see docs/internals/cluster.md"
+        )]
         let provider = Arc::new(CryptoProvider {
             cipher_suites: settings.suites(),
             ..provider::default_provider()

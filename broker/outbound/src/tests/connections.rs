@@ -148,6 +148,10 @@ async fn an_unfinished_restore_connects_to_nothing() {
 async fn tls_checks_the_authority_and_the_name() {
     let (own, other) = (Authority::new("own"), Authority::new("other"));
     let pem = own.issue("server", None);
+    #[expect(
+        deprecated,
+        reason = "ring is the one provider: see docs/internals/cluster.md"
+    )]
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let config = ServerConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()

@@ -211,7 +211,8 @@ mod tests {
     #[test]
     fn format_0_has_absolute_offsets_and_its_own_lz4_checksum() {
         let mut frame = compressed(LZ4, 0, &[4, 5]);
-        frame[6] ^= 0xff;
+        let has_size = frame[4] & 0x08 != 0;
+        frame[if has_size { 14 } else { 6 }] ^= 0xff;
         assert_eq!(converted(message(5, 0, LZ4, &frame)), [[(4, -1), (5, -1)]]);
     }
 

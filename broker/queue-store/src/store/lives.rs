@@ -101,10 +101,15 @@ impl Lives {
         let (lives, sum) = bytes.split_last_chunk()?;
         let is_intact =
             u64::from_be_bytes(*sum) == crc_fast::checksum(CrcAlgorithm::Crc32Iscsi, lives);
-        let all = lives.chunks_exact(LIFE_BYTES).map(|mut life| Life {
-            epoch: life.get_i64(),
-            start: life.get_u64(),
-        });
+        let all = lives
+            .as_chunks::<LIFE_BYTES>()
+            .0
+            .iter()
+            .map(<[u8; _]>::as_slice)
+            .map(|mut life| Life {
+                epoch: life.get_i64(),
+                start: life.get_u64(),
+            });
         is_intact.then(|| Self {
             all: all.collect(),
             unsaved: 0,

@@ -120,8 +120,10 @@ impl Call {
 }
 
 pub(crate) fn encode(value: &impl Serialize) -> Vec<u8> {
+    let mut encoded = Vec::with_capacity(128);
     // Only a sequence of unknown length fails, and these types have none.
-    postcard::to_extend(value, Vec::with_capacity(128)).unwrap_or_default()
+    postcard::to_extend(value, &mut encoded).unwrap_or_default();
+    encoded
 }
 
 pub(crate) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Malformed> {

@@ -183,10 +183,23 @@ fn write_bodies(
 
 /// SHA-256 of all that is replicated but the bodies, which have checksums of their own where they lie.
 pub(super) fn digest(state: &State) -> io::Result<Bytes> {
-    let mut digest = Sha256::new();
+    let mut digest = Hashing(Sha256::new());
     // Members pack the same messages differently.
     write_state(state, Layout::Two, &mut digest)?;
-    Ok(Bytes::copy_from_slice(&digest.finalize()))
+    Ok(Bytes::copy_from_slice(&digest.0.finalize()))
+}
+
+struct Hashing(Sha256);
+
+impl Write for Hashing {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.0.update(bytes);
+        Ok(bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
 }
 
 /// Whose bodies the shard needs, in no particular order.

@@ -1,10 +1,12 @@
 use std::collections::BTreeSet;
 
 use bytes::{Bytes, BytesMut};
-use openraft::raft::AppendEntriesRequest;
+use openraft::raft::{AppendEntriesRequest, AppendError};
 
 use super::super::types::{Entry, EntryPayload, Membership, Vote, log_id};
-use super::{Malformed, append, decode_commands, encode_commands, put_append};
+use super::{
+    Malformed, Span, append, appended, decode_commands, encode_commands, put_append, put_appended,
+};
 
 fn request() -> AppendEntriesRequest<super::TypeConfig> {
     let voters = BTreeSet::from([0, 1, 2]);
@@ -57,4 +59,28 @@ fn a_count_beyond_the_bytes_is_refused_before_memory_is_taken() {
     hostile[8..12].fill(0xff);
     let payload = super::Payload(hostile.into());
     assert_eq!(decode_commands(&payload), Err(Malformed("entry")));
+}
+
+#[test]
+fn the_answers_to_an_append_keep_their_released_first_bytes() {
+    let span = Span {
+        previous: Some(log_id(2, 3)),
+        last: Some(log_id(3, 6)),
+    };
+    let conflict = AppendError::Conflict {
+        log_id: log_id(2, 3),
+        hint: None,
+    };
+    let answers = [
+        Ok(span.last),
+        Ok(Some(log_id(3, 5))),
+        Err(conflict),
+        Err(AppendError::HigherVote(Vote::new_committed(4, 2))),
+    ];
+    for (first, answer) in (1..).zip(answers) {
+        let mut bytes = BytesMut::new();
+        put_appended(&mut bytes, span, &answer);
+        assert_eq!(bytes[0], first);
+        assert_eq!(appended(&mut bytes.freeze(), span), Ok(answer));
+    }
 }

@@ -103,7 +103,7 @@ pub(crate) fn tier(start: i64, end: i64, epoch: i64) -> Option<Tier> {
     };
     Some(Tier {
         start: Offset(start),
-        manifest: Some(manifest).filter(|_| end > start),
+        manifest: (end > start).then_some(manifest),
     })
 }
 

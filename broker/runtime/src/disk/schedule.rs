@@ -26,7 +26,7 @@ impl CheckSchedule {
         let take = |left: u64| (left > 0).then(|| left.saturating_sub(written_bytes));
         let before = self
             .left_bytes
-            .fetch_update(Ordering::Relaxed, Ordering::Relaxed, take);
+            .try_update(Ordering::Relaxed, Ordering::Relaxed, take);
         if before.is_ok_and(|left| left <= written_bytes) {
             self.due.notify_one();
         }

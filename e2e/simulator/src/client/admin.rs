@@ -138,11 +138,10 @@ fn parse(bytes: &[u8], is_end: bool) -> Option<(u16, String)> {
         Some(header) => str::from_utf8(header.value).ok()?.parse() == Ok(bytes.len() - len),
         None => is_end,
     };
-    Some((
+    is_whole.then_some((
         head.code?,
         String::from_utf8_lossy(&bytes[len..]).trim().to_owned(),
     ))
-    .filter(|_| is_whole)
 }
 
 impl fmt::Display for Error {

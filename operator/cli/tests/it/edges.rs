@@ -7,12 +7,11 @@ use serde_json::Value;
 
 /// Crates of the workspace and those of the workspace they may use. A new arrow is a decision:
 /// ARCHITECTURE.md says what each one is for.
-const ARROWS: [(&str, &[&str]); 57] = [
+const ARROWS: [(&str, &[&str]); 56] = [
     ("model", &[]),
     ("kafka-wire", &[]),
     ("amqp-wire", &[]),
     ("api", &[]),
-    ("base2histogram", &[]),
     ("crds", &[]),
     ("durable", &[]),
     ("commitlog", &["durable", "model"]),
@@ -433,7 +432,6 @@ const ARROWS: [(&str, &[&str]); 57] = [
         "broker-mirror",
         &[
             "api",
-            "broker-auth",
             "broker-config",
             "broker-contract",
             "broker-coordinator",
@@ -683,17 +681,19 @@ fn crates_import_only_what_the_architecture_allows() {
 
 #[test]
 fn pure_crates_reach_no_runtime_and_the_broker_no_kubernetes() {
-    let Graph { edges, .. } = graph();
     for (from, absent) in ABSENT {
-        let mut reached = BTreeSet::from([from.to_owned()]);
-        let mut open = vec![from.to_owned()];
-        while let Some(next) = open.pop() {
-            for to in edges.get(&next).into_iter().flatten() {
-                if reached.insert(to.clone()) {
-                    open.push(to.clone());
-                }
-            }
-        }
+        // `cargo metadata` also lists optional dependencies that no feature switches on.
+        let output = Command::new(env!("CARGO"))
+            .args(["tree", "--locked", "--prefix", "none", "--edges", "normal"])
+            .args(["-p", from])
+            .current_dir(env!("CARGO_MANIFEST_DIR"))
+            .output()
+            .unwrap();
+        assert!(output.status.success(), "{output:?}");
+        let tree = String::from_utf8(output.stdout).unwrap();
+        let names = tree.lines().filter_map(|line| line.split(' ').next());
+        let reached: BTreeSet<&str> = names.collect();
+        assert!(reached.contains(from), "{tree}");
         for name in absent {
             assert!(!reached.contains(*name), "{from} reaches {name}");
         }

@@ -147,7 +147,13 @@ struct Open {
 impl Composer {
     fn take(&mut self, event: Event<'_>, line: usize) -> Result<(), Remark> {
         match event {
-            Event::Scalar(text, style, anchor, tag) => {
+            Event::Scalar {
+                value: text,
+                style,
+                anchor_id: anchor,
+                tag,
+                ..
+            } => {
                 let value = scalar_value(&text, style, tag.as_deref()).map_err(|e| (line, e))?;
                 let bytes = NODE_BYTES + text.len();
                 self.charge(bytes, line)?;
@@ -159,17 +165,21 @@ impl Composer {
                 };
                 self.add(Arc::new(node), anchor);
             }
-            Event::Alias(anchor) => {
+            Event::Alias {
+                anchor_id: anchor, ..
+            } => {
                 let node = self.anchors.get(&anchor).cloned();
                 let node = node.ok_or_else(|| (line, "an anchor contains itself".to_owned()))?;
                 self.charge(node.bytes, line)?;
                 self.add(node, 0);
             }
-            Event::SequenceStart(_, anchor, _) => self.begin(line, anchor, NODE_BYTES)?,
-            Event::MappingStart(_, anchor, _) => self.begin(line, anchor, MAPPING_BYTES)?,
-            Event::SequenceEnd => self.end(|children, _| Ok(Data::List(children)))?,
-            Event::MappingEnd => self.end(|children, warnings| mapping(&children, warnings))?,
-            Event::DocumentEnd => self.anchors.clear(),
+            Event::SequenceStart { anchor_id, .. } => self.begin(line, anchor_id, NODE_BYTES)?,
+            Event::MappingStart { anchor_id, .. } => self.begin(line, anchor_id, MAPPING_BYTES)?,
+            Event::SequenceEnd { .. } => self.end(|children, _| Ok(Data::List(children)))?,
+            Event::MappingEnd { .. } => {
+                self.end(|children, warnings| mapping(&children, warnings))?
+            }
+            Event::DocumentEnd { .. } => self.anchors.clear(),
             _ => {}
         }
         Ok(())
@@ -232,7 +242,7 @@ impl Composer {
 
 fn scalar_value(text: &str, style: ScalarStyle, tag: Option<&Tag>) -> Result<Value, String> {
     let is_typed = match tag {
-        None => style == ScalarStyle::Plain,
+        None => matches!(style, ScalarStyle::Plain { .. }),
         Some(tag) => matches!(tag.core_suffix(), Some("int" | "float" | "bool" | "null")),
     };
     if is_typed {

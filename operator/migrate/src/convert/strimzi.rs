@@ -121,7 +121,7 @@ fn configs(
             configs.insert(key.clone(), Some(normalized(key, text)));
         }
     }
-    Ok(Some(configs).filter(|_| is_valid))
+    Ok(is_valid.then_some(configs))
 }
 
 /// The text that Kafka gets.

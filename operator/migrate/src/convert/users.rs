@@ -53,7 +53,7 @@ pub(super) fn manifests(all: &mut Collected<'_>) -> Vec<String> {
             envelope.name.as_deref(),
             ("/", &name),
         );
-        let namespace = Some(&envelope.cluster.namespace).filter(|_| envelope.is_remote);
+        let namespace = envelope.is_remote.then_some(&envelope.cluster.namespace);
         spec["clusterRef"] = mapping([
             ("name", json!(envelope.cluster.name)),
             ("namespace", json!(namespace)),

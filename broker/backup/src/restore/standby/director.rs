@@ -87,7 +87,7 @@ impl Director<'_> {
                 let (_, lookout) = lookout.get_or_insert_with(new);
                 self.looks.lock().began = Some(Instant::now());
                 let seen = lookout.look(last != Some(purpose)).await;
-                last = Some(purpose).filter(|_| seen.is_ok());
+                last = seen.is_ok().then_some(purpose);
                 *self.looks.lock() = Looks {
                     last: Some((purpose, seen)),
                     began: None,

@@ -56,7 +56,7 @@ pub(super) fn append(
         is_from_slab,
         crc: crc(&chunk.bytes),
     };
-    let label = postcard::to_allocvec(&label).map_err(io::Error::other)?;
+    let label = postcard::to_vec(&label).map_err(io::Error::other)?;
     let size = |bytes: &[u8]| u32::try_from(bytes.len()).map_err(io::Error::other);
     let numbers = [size(&label)?, size(&chunk.bytes)?, crc(&label)];
     let mut front: Vec<u8> = numbers.into_iter().flat_map(u32::to_be_bytes).collect();

@@ -130,7 +130,7 @@ impl State {
 
     pub(super) fn write(&self, path: &Path) -> io::Result<()> {
         let mut bytes = vec![VERSION];
-        bytes.extend(postcard::to_allocvec(self).map_err(io::Error::other)?);
+        bytes.extend(postcard::to_vec(self).map_err(io::Error::other)?);
         bytes.extend(crc(&bytes).to_be_bytes());
         let mut file = File::create(path)?;
         file.write_all(&bytes)?;

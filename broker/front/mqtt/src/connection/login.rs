@@ -139,7 +139,7 @@ pub(super) async fn open(
     match Box::pin(connection.begin(&connect, owner, &stop)).await {
         Ok(()) => Some((connection, local_owner)),
         Err(refusal) => {
-            Box::pin(connection.leave_refused(refusal, &stop)).await;
+            Box::pin(connection.leave_refused(*refusal, &stop)).await;
             None
         }
     }

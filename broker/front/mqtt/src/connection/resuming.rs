@@ -35,7 +35,7 @@ impl Connection {
         connect: &Connect,
         owner: Owner,
         stop: &CancellationToken,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), Box<Refusal>> {
         let (limit, mut undo) = (self.client.front.config.operation_timeout, None);
         let taking = Box::pin(timeout(limit, self.take_session(connect, owner, &mut undo)));
         let mut violation = match stop.run_until_cancelled(taking).await {
@@ -49,7 +49,7 @@ impl Connection {
         if ![Reason::NOT_AUTHORIZED, Reason::QUOTA_EXCEEDED].contains(&violation.reason) {
             violation.reason = Reason::SERVER_UNAVAILABLE;
         }
-        Err(Refusal { violation, undo })
+        Err(Box::new(Refusal { violation, undo }))
     }
 
     /// `undo` is the command that gives the session up if this fails.

@@ -111,7 +111,7 @@ pub(super) fn push_event(builder: &mut Builder, message: &Packed) {
     builder.push_with_headers(
         record.timestamp,
         record.key.as_deref(),
-        Some(body).filter(|_| !record.is_null),
+        (!record.is_null).then_some(body),
         &headers,
     );
 }
