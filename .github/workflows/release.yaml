@@ -45,14 +45,14 @@ jobs:
           - { architecture: arm64, runner: ubuntu-24.04-arm }
     runs-on: ${{ matrix.runner }}
     # As in the Dockerfile: the image takes its libraries from here.
-    container: rust:1.95-bookworm
+    container: rust:1.100-bookworm
     env:
       ARCHITECTURE: ${{ matrix.architecture }}
     steps:
       - uses: actions/checkout@v5
         with: { persist-credentials: false }
       - uses: actions/setup-go@v6
-        with: { go-version: "1.26", cache: false }
+        with: { go-version: "1.27", cache: false }
       - name: Install jq and Python
         run: apt-get update && apt-get install -y --no-install-recommends jq python3
       - name: Build the binary

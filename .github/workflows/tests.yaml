@@ -24,7 +24,7 @@ jobs:
     timeout-minutes: 90
     # The scripts install Debian's packages as root. The tests of `sendfile` need a volume on ext4 or XFS.
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       volumes: [/var/tmp]
       # The simulator turns address randomisation off, and keeps its disks in /dev/shm.
       options: --security-opt seccomp=unconfined --shm-size 2g
@@ -35,10 +35,12 @@ jobs:
         with: { persist-credentials: false }
       - uses: actions/setup-go@v6
         if: matrix.stage == 'lint'
-        with: { go-version: "1.26", cache: false }
+        with: { go-version: "1.27", cache: false }
+      - uses: astral-sh/setup-uv@v7
       - name: Install the tools that the README names
         run: |
           git config --global --add safe.directory "$PWD"
           rustup component add clippy rustfmt
-          apt-get update && apt-get install -y --no-install-recommends python3-venv
+          uv python install
+          dirname "$(uv python find --managed-python)" >>"$GITHUB_PATH"
       - run: e2e/test ${{ matrix.stage }}

@@ -8,7 +8,7 @@ discover() { # gives Prometheus the pods' addresses, if they have changed
   local now
   kubectl get pods -A -l app.kubernetes.io/name=millrace -o json >"$work/pods.json"
   now=$(jq -c '[.items[].status.podIP]' "$work/pods.json")
-  [ "$now" = "$addresses" ] || /usr/bin/python3 "${here:?}/prometheus.py" "$work" <"$work/chart.yaml"
+  [ "$now" = "$addresses" ] || "${here:?}/../released/python" "$here/prometheus.py" "$work" <"$work/chart.yaml"
   addresses=$now
 }
 start_prometheus() { # MANIFEST: a further PrometheusRule, or an empty text. Prometheus runs until the scenario ends.

@@ -5,7 +5,7 @@
   <artifactId>mirror-maker</artifactId>
   <version>1</version>
   <packaging>pom</packaging>
-  <properties><kafka.version>4.3.1</kafka.version><log4j.version>2.25.5</log4j.version></properties>
+  <properties><kafka.version>4.4.0</kafka.version><log4j.version>2.26.1</log4j.version></properties>
   <dependencies>
     <dependency><groupId>org.apache.kafka</groupId><artifactId>connect-mirror</artifactId><version>${kafka.version}</version></dependency>
     <dependency><groupId>org.apache.kafka</groupId><artifactId>connect-runtime</artifactId><version>${kafka.version}</version></dependency>

@@ -20,7 +20,7 @@ class Environment:
         self.library, self.subnet = directory / "environment.so", subnet
         self.files = [directory / f"broker-{broker}.environment" for broker in range(brokers)]
         source = pathlib.Path(__file__).with_suffix(".c")
-        subprocess.run(["cc", "-Wall", "-O1", "-shared", "-fPIC", "-o", self.library, source, "-ldl"], check=True)
+        subprocess.run(["cc", "-std=gnu23", "-Wall", "-O1", "-shared", "-fPIC", "-o", self.library, source, "-ldl"], check=True)
         for file in self.files:
             file.write_bytes(bytes(SETTINGS.size))
 

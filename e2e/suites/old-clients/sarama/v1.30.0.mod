@@ -1,6 +1,6 @@
 module old-clients/sarama
 
-go 1.26
+go 1.27.0
 
 require github.com/IBM/sarama v1.30.0
 
