@@ -3,6 +3,7 @@
 
 use std::any::Any;
 use std::io::{self, Read};
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
@@ -134,6 +135,10 @@ impl Applier {
         self.0.stopped.store(true, Ordering::Relaxed);
     }
 
+    pub(super) fn is_stopped(&self) -> bool {
+        self.0.stopped.load(Ordering::Relaxed)
+    }
+
     /// Leadership of an earlier term is over.
     pub(super) fn follow(&self) {
         if !self.0.may_lead.load(Ordering::SeqCst) {
@@ -221,8 +226,10 @@ impl Applier {
                     leading: state.leading.is_leading(),
                     is_recovered: Some(entry.log_id) <= self.0.last_recovered,
                 };
+                // Set beforehand, in case the machine panics.
+                let was_torn = std::mem::replace(&mut state.is_torn, true);
                 let applied = state.machine.apply(&entry);
-                state.is_torn |= applied.is_err();
+                state.is_torn = was_torn || applied.is_err();
                 let replies = applied.map_err(|stuck| self.halt(entry.index, &stuck))?;
                 debug_assert_eq!(replies.len(), entry.commands.len(), "one reply per command");
                 Replies(replies)
@@ -298,7 +305,7 @@ impl RaftStateMachine<TypeConfig> for Applier {
         while let Some(item) = entries.next().await {
             let (entry, responder) = item?;
             let index = entry.log_id.index;
-            let replies = self.apply_one(entry)?;
+            let replies = catching_panic(|| self.apply_one(entry))??;
             self.0.applied.send_replace(index);
             if let Some(responder) = responder {
                 responder.send(replies);
@@ -310,7 +317,7 @@ impl RaftStateMachine<TypeConfig> for Applier {
     async fn get_snapshot_builder(&mut self) -> Builder {
         Builder {
             applier: self.clone(),
-            captured: Mutex::new(Some(self.0.state.lock().capture())),
+            captured: Mutex::new(Some(catching_panic(|| self.0.state.lock().capture()))),
         }
     }
 
@@ -361,11 +368,17 @@ impl RaftStateMachine<TypeConfig> for Applier {
     }
 }
 
+/// openraft notices a panic of its state machine only at the next commit, and the proposer waits for this one.
+fn catching_panic<T>(work: impl FnOnce() -> T) -> io::Result<T> {
+    catch_unwind(AssertUnwindSafe(work))
+        .map_err(|_| io::Error::other("its state machine has panicked"))
+}
+
 /// A captured state, to be written away from the path of entries.
 pub(super) struct Builder {
     applier: Applier,
     /// In a mutex only to be `Sync`, which openraft asks for.
-    captured: Mutex<Option<(Preamble, super::Snapshot)>>,
+    captured: Mutex<Option<io::Result<(Preamble, super::Snapshot)>>>,
 }
 
 impl RaftSnapshotBuilder<TypeConfig> for Builder {
@@ -376,7 +389,7 @@ impl RaftSnapshotBuilder<TypeConfig> for Builder {
             .captured
             .lock()
             .take()
-            .ok_or_else(|| io::Error::other("this snapshot was built already"))?;
+            .ok_or_else(|| io::Error::other("this snapshot was built already"))??;
         let shared = Arc::clone(&self.applier.0);
         blocking(move || shared.write(captured)).await
     }

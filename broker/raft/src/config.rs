@@ -63,8 +63,8 @@ pub(super) fn openraft_config(id: GroupId) -> io::Result<openraft::Config> {
         election_timeout_min: ELECTION_TIMEOUT_MS,
         // Also the lease during which voters refuse a candidate after they last heard the leader.
         election_timeout_max: ELECTION_TIMEOUT_MS + 5,
-        // No heartbeat is sent by itself. This is how long one may take that renews the lease before a write; with
-        // slow syncs every write needs one.
+        // No heartbeat is sent by itself. A heartbeat that renews the lease before a write counts as failed after
+        // this time; with slow syncs every write needs one.
         heartbeat_interval: ELECTION_TIMEOUT_MS - 5,
         enable_tick: false,
         enable_heartbeat: false,

@@ -21,7 +21,9 @@ use broker_runtime::clock::{self, sleep_until, timeout};
 use futures::future::join_all;
 use model::BrokerId;
 use openraft::ServerState;
+use openraft::metrics::RaftServerMetrics;
 use openraft::rt::WatchReceiver;
+use openraft::type_config::alias::WatchReceiverOf;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
@@ -29,7 +31,7 @@ use super::applier::Applier;
 use super::campaign::{Campaign, Stage};
 use super::config::ELECTION_TIMEOUT_MS;
 use super::rejoin::Part;
-use super::types::{Vote, broker_id, node_id};
+use super::types::{TypeConfig, Vote, broker_id, node_id};
 use super::wal::room::Room;
 use super::{GroupId, Members, Raft, network};
 
@@ -72,6 +74,9 @@ pub(super) struct View<'a> {
     pub(super) group: GroupId,
     pub(super) this: BrokerId,
     pub(super) voters: &'a [BrokerId],
+    /// The newest entry removes this voter, and is not known to be committed. The voter may be the only one with that
+    /// entry. It then refuses every other candidate, so it must campaign itself.
+    pub(super) is_being_removed: bool,
     /// May vote, for itself too; see [`super::rejoin`].
     pub(super) may_vote: bool,
     pub(super) preferred: BrokerId,
@@ -94,7 +99,8 @@ pub(super) struct View<'a> {
 /// Decides for one voter.
 pub(super) fn decide(view: &View<'_>) -> Step {
     let up = |id: &BrokerId| *id == view.this || view.alive.is_alive(*id);
-    if !view.voters.contains(&view.this) || !view.may_vote {
+    let has_turn = view.voters.contains(&view.this) || (view.is_being_removed && !view.leading);
+    if !has_turn || !view.may_vote {
         return Step::Rest;
     }
     if view.leading {
@@ -114,10 +120,10 @@ pub(super) fn decide(view: &View<'_>) -> Step {
             None => Step::Rest,
         };
     }
-    // A leader of old that is this broker itself was forgotten in a restart.
+    // A leader of old that is this broker itself was forgotten in a restart. A removed leader steps down by itself.
     if view
         .leader
-        .is_some_and(|leader| leader != view.this && up(&leader))
+        .is_some_and(|leader| leader != view.this && up(&leader) && view.voters.contains(&leader))
     {
         return Step::Rest;
     }
@@ -125,7 +131,7 @@ pub(super) fn decide(view: &View<'_>) -> Step {
     if up_count * 2 <= view.voters.len() {
         return Step::Rest;
     }
-    let turn = match view.unfit {
+    let turn = match view.unfit || view.is_being_removed {
         true => view.voters.len(),
         false => in_turn(view)
             .filter(|id| up(id))
@@ -199,12 +205,14 @@ pub(super) async fn supervise(
     let mut passed = 0;
     let mut damage = applier.damage().watch();
     loop {
-        let (view_leader, state, vote, voters) = {
-            let seen = metrics.borrow_and_update();
-            let voters: Vec<_> = seen.membership_config.voter_ids().map(broker_id).collect();
-            let leader = seen.current_leader.map(broker_id);
-            (leader, seen.state, seen.vote, voters)
-        };
+        let seen = metrics.borrow_and_update().clone();
+        let (view_leader, state, vote) =
+            (seen.current_leader.map(broker_id), seen.state, seen.vote);
+        let voters: Vec<_> = seen.membership_config.voter_ids().map(broker_id).collect();
+        let was_voter = seen
+            .committed_membership_config
+            .voter_ids()
+            .any(|id| broker_id(id) == this);
         let leading = state == ServerState::Leader;
         // Nobody has told of any before the group has begun.
         voting.send_if_modified(|known| {
@@ -230,6 +238,7 @@ pub(super) async fn supervise(
             decide(&View {
                 this,
                 voters: &voters,
+                is_being_removed: was_voter && !voters.contains(&this),
                 may_vote,
                 preferred: members.borrow_and_update().preferred,
                 leader: view_leader,
@@ -259,7 +268,7 @@ pub(super) async fn supervise(
         let change = async {
             tokio::select! {
                 biased;
-                changed = metrics.changed() => changed.is_ok(),
+                is_running = await_change(&mut metrics, &seen) => is_running,
                 changed = alive.changed() => changed.is_ok(),
                 changed = part.changed(), if !may_vote => changed.is_ok(),
                 // It ends with the writer of the log, and the group soon after.
@@ -318,6 +327,28 @@ pub(super) async fn supervise(
             again = (again * 2).min(CAMPAIGN);
         }
     }
+}
+
+/// False when the group has stopped. A follower's metrics also change with each append, which decides nothing here.
+async fn await_change(
+    metrics: &mut WatchReceiverOf<TypeConfig, RaftServerMetrics<TypeConfig>>,
+    seen: &RaftServerMetrics<TypeConfig>,
+) -> bool {
+    let role = |of: &RaftServerMetrics<TypeConfig>| {
+        let members = [&of.membership_config, &of.committed_membership_config];
+        (
+            of.state,
+            of.vote,
+            of.current_leader,
+            members.map(|members| *members.log_id()),
+        )
+    };
+    while metrics.changed().await.is_ok() {
+        if role(&metrics.borrow_and_update()) != role(seen) {
+            return true;
+        }
+    }
+    false
 }
 
 /// Whether the election of another voter has come to the stage `least`.

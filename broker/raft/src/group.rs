@@ -82,7 +82,7 @@ pub struct Status {
     /// Index of the last entry that is known here to be committed; `None` before the first.
     pub committed: Option<u64>,
     pub voters: Vec<BrokerId>,
-    /// Whether a change of the voters has begun and not ended.
+    /// Whether the voters are in joint consensus.
     pub changing: bool,
     pub learners: Vec<BrokerId>,
 }
@@ -169,7 +169,7 @@ impl Group {
         self.leader.clone()
     }
 
-    /// The voters: those of the configuration until the group tells others. While they are changed, those
+    /// The voters: those of the configuration until the group tells others. In joint consensus, those
     /// before and those after.
     pub fn voters(&self) -> watch::Receiver<Vec<BrokerId>> {
         self.voters.clone()

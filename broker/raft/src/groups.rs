@@ -361,7 +361,7 @@ impl Groups {
             id,
             raft.clone(),
             self.0.halt.clone(),
-            applier.damage().clone(),
+            applier.clone(),
         )));
         run(spawn(election::supervise(
             election::Parts {

@@ -7,7 +7,8 @@ use openraft::errors::Fatal;
 use openraft::rt::WatchReceiver;
 use tokio::sync::watch;
 
-use super::damage::{Damage, Found};
+use super::applier::Applier;
+use super::damage::Damage;
 use super::{GroupId, Raft};
 
 /// Why the broker must stop; the first reason stays.
@@ -35,14 +36,15 @@ impl Halt {
 }
 
 /// Watches one group for as long as it runs.
-pub(super) async fn watch(group: GroupId, raft: Raft, halt: Halt, damage: Found) {
+pub(super) async fn watch(group: GroupId, raft: Raft, halt: Halt, applier: Applier) {
     // Changes rarely, and ends with the group.
-    let mut running = raft.server_metrics();
+    let mut running = raft.watch_snapshot_progress();
     while running.changed().await.is_ok() {}
     let state = raft.metrics().borrow_watched().running_state.clone();
     let why = match state {
-        Err(Fatal::Stopped) => return,
-        _ if damage.get() == Damage::Fatal => return,
+        _ if applier.is_stopped() || applier.damage().get() == Damage::Fatal => return,
+        // openraft also stops in this way when it finds the task of the state machine gone.
+        Err(Fatal::Stopped) => "its state machine has failed".to_owned(),
         Err(fatal) => fatal.to_string(),
         Ok(()) => "it panicked".to_owned(),
     };

@@ -1,4 +1,4 @@
-//! Changes the voters of a running group, by joint consensus.
+//! Changes the voters of a running group. One voter takes one entry, and several take joint consensus.
 //!
 //! A broker is made a voter only when it is a candidate: it names itself among the voters in its
 //! configuration, or knows that it is joining. Only then does it know, should it ever lose its log, that it
@@ -17,7 +17,7 @@ use bytes::{Buf, BufMut, Bytes, BytesMut};
 use futures::future::BoxFuture;
 use model::BrokerId;
 use openraft::ChangeMembers;
-use openraft::errors::{ClientWriteError, RaftError};
+use openraft::errors::{ChangeMembershipError, ClientWriteError, RaftError};
 use openraft::rt::WatchReceiver;
 use tokio::time::{Instant, sleep};
 
@@ -198,7 +198,14 @@ impl Group {
                 Err(RaftError::Fatal(_)) => return Err(ProposeError::Stopped),
                 Err(RaftError::APIError(error)) => error,
             };
-            let refused = matches!(error, ClientWriteError::ForwardToLeader(_));
+            // A new leader must first commit an entry of its own term.
+            let refused = matches!(
+                error,
+                ClientWriteError::ForwardToLeader(_)
+                    | ClientWriteError::ChangeMembershipError(
+                        ChangeMembershipError::UncommittedLeaderLog(_)
+                    )
+            );
             if !refused || !raft.is_leader() || Instant::now() > patience {
                 tracing::info!(%error, "voters not changed");
                 return Err(ProposeError::NotLeader { hint: None });

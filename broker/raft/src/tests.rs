@@ -26,6 +26,7 @@ mod invariants;
 mod ledger;
 mod lossy;
 mod referee;
+mod removal;
 mod rule;
 mod sighting;
 mod slow_disks;
@@ -45,6 +46,7 @@ impl StateMachine for Lengths {
         {
             return Err(Stuck::UnknownCommand("it is new".to_owned()));
         }
+        assert!(!entry.commands.iter().any(|c| c.starts_with(b"panic")));
         self.bad |= entry.commands.iter().any(|c| c.starts_with(b"bad"));
         let lengths = entry.commands.iter().map(Bytes::len);
         Ok(lengths.map(|len| len.to_string().into()).collect())
@@ -137,6 +139,24 @@ async fn a_group_that_dies_is_seen_and_says_what_to_do() {
     assert!(why.contains("raft group 1"), "{why}");
     assert!(why.contains("a bad sector"), "{why}");
     assert!(why.contains("then start the broker again"), "{why}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_machine_that_panics_halts_the_broker() {
+    let dir = tempfile::tempdir().expect("directory");
+    let (groups, group) = led(dir.path(), Config::default()).await;
+    let mut halted = groups.halted();
+    let halting = async {
+        while group.propose(Bytes::from_static(b"panic")).await != Err(ProposeError::Stopped) {}
+        halted
+            .wait_for(Option::is_some)
+            .await
+            .expect("says why")
+            .clone()
+    };
+    let why = timeout(Duration::from_secs(60), halting).await;
+    let why = why.expect("in time").expect("it halted");
+    assert!(why.contains("raft group 1"), "{why}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,8 +1,8 @@
 //! The leader of a shard carries out the change of members that the metadata ask for (`machine::metadata::shard`).
 //!
 //! ```text
-//! add:    follow without a vote -> catch up -> vote (joint consensus) -> end
-//! remove: hand over, if it leads -> lose the vote (joint consensus) -> follow no more -> end
+//! add:    follow without a vote -> catch up -> vote -> end
+//! remove: hand over, if it leads -> lose the vote -> follow no more -> end
 //! ```
 //!
 //! Each step follows from the group's own state, so the next leader goes on where this one stops. A leader asks the

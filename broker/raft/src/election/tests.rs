@@ -18,6 +18,7 @@ static NOBODY: Alive = Alive {
 const AT_EASE: View<'static> = View {
     this: BrokerId(1),
     voters: &VOTERS,
+    is_being_removed: false,
     may_vote: true,
     preferred: BrokerId(1),
     leader: None,
