@@ -8,6 +8,7 @@ import subprocess
 import urllib.error
 import urllib.request
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from pathlib import Path
 from urllib.parse import parse_qs, urlencode, urlsplit
 
@@ -415,7 +416,11 @@ def test_a_new_token_replaces_the_scopes_of_a_connection_and_its_end_closes_it(p
     provider.set(lifetime=2)
     with pytest.raises(ConnectionClosedByBroker, match="credential expired"):
         connection.update_secret(provider.token("rabbitmq.write:*/*"), "renewal")
-        connection.sleep(DEADLINE_S)
+        while True:
+            # pika raises the closes of the refused channels once more.
+            with suppress(ChannelClosedByBroker):
+                connection.sleep(DEADLINE_S)
+                break
 
 
 def test_scopes_and_groups_are_roles_of_the_http_apis(provider, cluster):

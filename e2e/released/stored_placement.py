@@ -5,12 +5,16 @@ finishes the moves and removes the broker."""
 
 from typing import Any
 
+import pika.data
 import spare_broker
 from contents import Contents
 from local_cluster import admin, amqp, assert_whole, eventually, management
 from stored_amqp import QUORUM, drain, open_channel, publish, take
 from stored_groups import run_job
 from stored_kafka import assert_equal, produce
+
+# pika refuses tables that nest more than 32 deep, and the stored ones are deeper.
+pika.data._MAX_FIELD_NESTING_DEPTH = 64
 
 # Otherwise a zone that returns after years starts a rebalance.
 CONFIG = {"millrace.rebalance.auto": False}

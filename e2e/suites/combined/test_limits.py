@@ -17,6 +17,9 @@ from lib.cluster import Single
 from lib.limits import filled
 from lib.wait import DEADLINE_S, until
 
+# pika's own limit is below the broker's.
+pika.data._MAX_FIELD_NESTING_DEPTH = 200
+
 
 def referring(broker, names, padding=0):
     subject = fresh()

@@ -88,7 +88,8 @@ def connect() -> Any:
     """Each queue gets five messages. Its consumer has acknowledged one, and holds two."""
     parameters = pika.URLParameters(os.environ["AMQP"])
     parameters.virtual_host, parameters.credentials, parameters.heartbeat = "v", pika.PlainCredentials("ann", "secret"), 600
-    parameters.client_properties = {"connection_name": "fields", "platform": "Python"}
+    # These are fixed, because the recorded answers repeat them.
+    parameters.client_properties = {"connection_name": "fields", "platform": "Python", "information": "See https://pika.rtfd.org"}
     connection = pika.BlockingConnection(parameters)
     channel = connection.channel()
     channel.confirm_delivery()
