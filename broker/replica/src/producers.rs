@@ -1,8 +1,8 @@
 //! Idempotent producers of a log, written down so that opening does not read all of it.
 //!
-//! Two files: the newest, and the one before it for a log that is cut below the newest. Each names the epoch of the
-//! last record that it counts, and is believed only where the log has one of that epoch there: records that were cut
-//! may have made place for others.
+//! Three files: the newest, the one before it for a log that is cut below the newest, and a synced one for the producers
+//! of deleted batches. Each names the epoch of the last record that it counts, and is believed only where the log has one
+//! of that epoch there: records that were cut may have made place for others.
 
 use std::{
     fs, io,
@@ -19,6 +19,7 @@ use crate::AbortedIndex;
 
 const FILE: &str = "producers";
 const BEFORE: &str = "producers-before";
+const KEPT: &str = "producers-kept";
 /// Precedes the producers in the file of a log with aborts. The marker offset of the newest abort follows it.
 const LAST_ABORT: u8 = 0xab;
 
@@ -94,6 +95,14 @@ impl Snapshot {
             prepared.put(true);
         }
     }
+
+    /// Writes and syncs it, because the log will not have the batches to count again. False after a failure.
+    pub(crate) fn keep(&self) -> bool {
+        noting(
+            &self.directory,
+            &durable::replace(&self.directory.join(KEPT), &self.bytes),
+        )
+    }
 }
 
 impl Prepared {
@@ -137,7 +146,7 @@ pub(crate) fn recount(
     aborted: &AbortedIndex,
     watermark: Offset,
 ) -> Result<Counted, Error> {
-    let known = [FILE, BEFORE].into_iter().filter_map(|file| {
+    let known = [FILE, BEFORE, KEPT].into_iter().filter_map(|file| {
         let path = directory.join(file);
         let known = load(&path).filter(|stored| {
             (reader.start_offset()..=reader.end_offset()).contains(&stored.end)
@@ -198,7 +207,7 @@ pub(crate) fn recount(
 
 /// Of a log that begins anew the files say nothing.
 pub(crate) fn forget(directory: &Path) {
-    for file in [FILE, BEFORE] {
+    for file in [FILE, BEFORE, KEPT] {
         let _missing = fs::remove_file(directory.join(file));
     }
 }

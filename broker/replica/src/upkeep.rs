@@ -40,10 +40,16 @@ impl Local {
             Some(_) => self.log.start_offset(),
             None => limit,
         };
+        if let Ok(start) = self.log.start_after_retention(wall_ms, upto)
+            && start > self.log.start_offset()
+        {
+            self.keep_producers(start);
+        }
         match self.log.apply_retention(wall_ms, upto) {
             Ok(start) => {
                 if let Some(start) = start {
                     self.machine.deleted_before(start);
+                    // On a full disk the first try has failed.
                     self.keep_producers(start);
                 }
                 if let Err(error) = self.aborted.trim(self.log.start_offset()) {
@@ -82,9 +88,8 @@ impl Local {
     pub(crate) fn keep_producers(&mut self, start: Offset) {
         if start > self.producers_kept_to
             && !self.machine.producers().is_empty()
-            && let Some(producers) = self.snapshot()
+            && self.snapshot().is_some_and(|producers| producers.keep())
         {
-            producers.store(OWN);
             (self.uncounted_bytes, self.producers_kept_to) = (0, self.log.end_offset());
         }
     }

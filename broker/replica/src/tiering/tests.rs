@@ -261,6 +261,11 @@ fn the_producers_of_batches_that_retention_has_deleted_survive_a_crash() {
     let mut local = filled(directory.path(), 6);
     local.sweep(0, 0, 0);
     assert!(local.log.start_offset() > Offset(0));
+    let files = local.directory.clone();
     drop(local);
+    // A power loss may take these two, which are not synced.
+    for file in ["producers", "producers-before"] {
+        let _missing = std::fs::remove_file(files.join(file));
+    }
     assert_eq!(follower(directory.path()).machine.producers().len(), 6);
 }
