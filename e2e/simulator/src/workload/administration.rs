@@ -1,5 +1,7 @@
 //! An administrator who moves replicas and leaders, and changes configs, on whatever the other workloads have made.
 
+mod voters;
+
 use std::rc::Rc;
 
 use serde_json::{Value, json};
@@ -27,6 +29,7 @@ pub(super) const WORKLOAD: Workload = Workload {
         "administration: config",
         "administration: created topic",
         "administration: deleted topic",
+        "administration: removed voter",
     ],
     excuses: &[],
     run: |world| Box::pin(run(world)),
@@ -44,6 +47,10 @@ const CONFIGS: &[(&str, &[&str])] = &[
 ];
 
 async fn run(world: Rc<World>) {
+    futures::join!(administer(&world), voters::change(&world));
+}
+
+async fn administer(world: &World) {
     let cluster = &world.cluster;
     while world.is_loading() {
         if let Some((name, method, path, body)) = draw(cluster).await
