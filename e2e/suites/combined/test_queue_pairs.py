@@ -211,8 +211,8 @@ def retains(queue):
 def refuses_body(queue, body):
     with unittest.TestCase().assertRaisesRegex(pika.exceptions.ChannelClosedByBroker, "406"):
         queue.channel.basic_publish("", queue.name, queue.frame + body)
-    queue.channel = queue.channel.connection.channel()
-    queue.channel.confirm_delivery()
+    queue.channel.connection.close()
+    queue.channel = queue.broker.channel()
     queue.publish("a")
     queue.has(ready=1)
 

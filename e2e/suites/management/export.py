@@ -41,19 +41,21 @@ def everything_is_listed():
     same(api("GET", "operator-policies/depot/bound")["definition"], {"max-length": 3})
 
 
-def refused(connection, exchange, key):
-    channel = connection.channel()
-    channel.confirm_delivery()
-    try:
-        channel.basic_publish(exchange, key, b"")
-    except pika.exceptions.ChannelClosedByBroker as closed:
-        return closed.reply_code
+def refused(exchange, key):
+    # On a connection of its own, because pika raises a channel's close again when that connection next waits.
+    with connect("packer", "secret") as connection:
+        channel = connection.channel()
+        channel.confirm_delivery()
+        try:
+            channel.basic_publish(exchange, key, b"")
+        except pika.exceptions.ChannelClosedByBroker as closed:
+            return closed.reply_code
 
 
 def everything_holds():
+    same(refused("strays", "parcel.0"), 403)
+    same(refused("parcels", "letter.0"), 403)
     with connect("packer", "secret") as connection:
-        same(refused(connection, "strays", "parcel.0"), 403)
-        same(refused(connection, "parcels", "letter.0"), 403)
         channel = connection.channel()
         channel.confirm_delivery()
         for n in "12345":
