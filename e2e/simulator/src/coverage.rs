@@ -12,6 +12,7 @@ const RARE_BRANCHES: &[&str] = &[
     "a forced recovery starts",
     "a manifest is missing or damaged",
     "a slab is written again",
+    "damaged part of the log is repaired from another replica",
     "log parted from the leader's",
     "members of a shard change",
     "no room for a snapshot",

@@ -22,7 +22,13 @@ pub(super) fn flip(host: &Host) -> io::Result<()> {
                 .push(inside.to_owned());
         }
     }
-    let kinds: Vec<_> = kinds.into_values().collect();
+    let mut kinds: Vec<_> = kinds.into_values().collect();
+    // Opening cuts a damaged end of a log. Only damage in a closed segment needs a repair.
+    let closed = kinds.iter().map(|files| closed_segments(files));
+    let closed: Vec<_> = closed.filter(|files| !files.is_empty()).collect();
+    if !closed.is_empty() && random::one_in(2) {
+        kinds = closed;
+    }
     let inside: &PathBuf = random::pick(random::pick::<Vec<_>>(&kinds));
     let path = host.disk.root().join(inside);
     let mut content = fs::read(&path)?;
@@ -39,6 +45,16 @@ pub(super) fn flip(host: &Host) -> io::Result<()> {
         ),
     );
     fs::write(path, content)
+}
+
+fn closed_segments(files: &[PathBuf]) -> Vec<PathBuf> {
+    let has_successor = |file: &&PathBuf| {
+        file.extension().is_some_and(|extension| extension == "log")
+            && files
+                .iter()
+                .any(|other| other.parent() == file.parent() && other > *file)
+    };
+    files.iter().filter(has_successor).cloned().collect()
 }
 
 /// The path without its ids and numbers, such as `partitions/*/*.log`.
