@@ -18,7 +18,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
-use broker_metadata::Handle;
+use broker_metadata::{Freshness, Handle};
 use broker_partition::{MirrorAnswer, MirrorWrite, MirrorWrites};
 use broker_runtime::clock::steady_ms;
 use futures::future::{BoxFuture, ready};
@@ -169,8 +169,12 @@ impl MirrorWrites for Forwarder {
         let deadline = Instant::now() + write.timeout.clamp(PATIENCE_MIN, PATIENCE_MAX);
         let taken = match self.0.metadata.image().links.mirror(partition.topic) {
             None => Err(Verdict::Local),
-            Some(_) => verdict::header_of(&write.batch)
-                .and_then(|header| self.take(&write, &header, deadline)),
+            Some(_) => {
+                let is_current = self.0.metadata.freshness(Instant::now()) == Freshness::Current;
+                let taken = verdict::header_of(&write.batch)
+                    .and_then(|header| self.take(&write, &header, deadline));
+                taken.map_err(|verdict| verdict.given(is_current))
+            }
         };
         let this = self.clone();
         Some(match taken {

@@ -36,6 +36,18 @@ pub(super) enum Verdict {
     },
 }
 
+impl Verdict {
+    /// No client retries a refusal, so it needs current metadata: the mirror may have been promoted.
+    pub(super) fn given(self, is_metadata_current: bool) -> Self {
+        match self {
+            Self::Refuse(_) if !is_metadata_current => {
+                Self::Again(again("this broker's metadata may be out of date"))
+            }
+            verdict => verdict,
+        }
+    }
+}
+
 /// Checks the batch's frame. A source may close the connection, which other producers share, at a malformed one.
 pub(super) fn header_of(bytes: &Bytes) -> Result<Header, Verdict> {
     let invalid = |cause: String| Verdict::Refuse(failed(ErrorCode::InvalidRecord, cause));
@@ -172,6 +184,13 @@ mod tests {
             Err(Verdict::Refuse(_)) => "refuse",
             Err(Verdict::Local) => "append",
         }
+    }
+
+    #[test]
+    fn a_broker_with_outdated_metadata_asks_for_a_retry_in_place_of_a_refusal() {
+        let refusal = || Verdict::Refuse(refused("a mirror"));
+        assert!(matches!(refusal().given(true), Verdict::Refuse(_)));
+        assert!(matches!(refusal().given(false), Verdict::Again(_)));
     }
 
     #[test]

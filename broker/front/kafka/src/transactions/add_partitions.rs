@@ -2,6 +2,7 @@
 
 use broker_coordinator::OFFSETS_TOPIC;
 use broker_coordinator_machine::txn::{Command, Partition, Reply};
+use broker_metadata::Freshness;
 use kafka_wire::messages::add_partitions_to_txn::{
     AddPartitionsToTxnPartitionResult, AddPartitionsToTxnResult, AddPartitionsToTxnTopic,
     AddPartitionsToTxnTopicResult, AddPartitionsToTxnTransaction, Request, Response,
@@ -9,6 +10,7 @@ use kafka_wire::messages::add_partitions_to_txn::{
 use kafka_wire::{ErrorCode, Versions};
 use machine::access::acl::{Operation, ResourceType};
 use model::batch::txn::Producer;
+use tokio::time::Instant;
 
 use super::submit;
 use crate::dispatch::{Answer, Call, Serve};
@@ -115,6 +117,7 @@ async fn add(
 
 /// Each partition of the request, or the reason why it cannot be added.
 fn find(call: &Call, topics: &[AddPartitionsToTxnTopic]) -> Vec<Result<Partition, ErrorCode>> {
+    let is_current = call.front.metadata.freshness(Instant::now()) == Freshness::Current;
     let rights = call.rights();
     let mut found = Vec::new();
     for asked in topics {
@@ -127,9 +130,11 @@ fn find(call: &Call, topics: &[AddPartitionsToTxnTopic]) -> Vec<Result<Partition
         found.extend(asked.partitions.iter().map(|index| match topic {
             _ if !is_allowed => Err(ErrorCode::TopicAuthorizationFailed),
             // A mirror takes no marker, so a transaction that had joined one could never end.
-            Some(topic) if rights.image.links.mirror(topic.id).is_some() => {
-                Err(ErrorCode::PolicyViolation)
-            }
+            Some(topic) if rights.image.links.mirror(topic.id).is_some() => match is_current {
+                true => Err(ErrorCode::PolicyViolation),
+                // The mirror may have been promoted. Clients retry this code.
+                false => Err(ErrorCode::UnknownTopicOrPartition),
+            },
             Some(topic) if directory::partition(topic, *index).is_some() => {
                 Ok((topic.name.clone(), *index))
             }
