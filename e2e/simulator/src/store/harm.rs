@@ -69,6 +69,13 @@ impl Store {
         self.destroyed.borrow().iter().any(|key| text.contains(key))
     }
 
+    /// Whether faults have destroyed objects with this prefix, and none is left.
+    pub(crate) fn has_lost_all(&self, prefix: &str) -> bool {
+        let has_prefix = |key: &String| key.starts_with(prefix);
+        self.destroyed.borrow().iter().any(has_prefix)
+            && !self.main.borrow().objects.keys().any(has_prefix)
+    }
+
     /// The batches before it stay sound, so the slab may be their only copy.
     async fn damage_footer(&self) {
         let draw = || self.draw_key(|_, object| object.content == Content::Slab);
