@@ -22,6 +22,8 @@ use crate::{coverage, fault, upgrade, workload};
 
 /// In simulated time, for each of the start, the healing and the reading.
 const PATIENCE: Duration = Duration::from_secs(400);
+/// For the simulator and for each broker. A loop that allocates ends its own process, and not the machine.
+const MEMORY_BYTES_MAX: u64 = 2 << 30;
 
 #[derive(clap::Args)]
 pub(crate) struct Runner {
@@ -76,6 +78,7 @@ impl Runner {
     }
 
     pub(crate) fn run_here(self) -> anyhow::Result<bool> {
+        simulated_os::process::limit_memory(MEMORY_BYTES_MAX)?;
         let scenario: Scenario = serde_json::from_reader(io::stdin())?;
         let (directory, seed) = (std::env::current_dir()?, scenario.seed);
         trace::note(

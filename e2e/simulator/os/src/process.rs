@@ -202,3 +202,21 @@ fn without_thread_id(text: &str) -> String {
         None => text.to_owned(),
     }
 }
+
+/// Bounds the heap of this process, and of each process that it starts from now on.
+pub fn limit_memory(bytes: u64) -> io::Result<()> {
+    use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+
+    let current = Some(
+        getrlimit(Resource::Data)
+            .current
+            .map_or(bytes, |set| set.min(bytes)),
+    );
+    Ok(setrlimit(
+        Resource::Data,
+        Rlimit {
+            current,
+            maximum: current,
+        },
+    )?)
+}
