@@ -103,10 +103,27 @@ impl Tiers {
         pauses: &Pauses,
     ) -> Result<Option<Consolidated>, Error> {
         let manifest = tier.manifest.ok_or(Error::Changed)?;
+        let listed = sound(self.stores().manifest(&manifest).await)?;
+        let mut rebuilt = None;
+        // This needs no log. A new leader may be waiting for the manifest to fill its log.
+        if listed.is_none() {
+            let store = self.stores().own.as_ref().ok_or(Error::Changed)?;
+            let rebuilding = self
+                .stores()
+                .rebuild(LogKey::Partition(partition), &manifest);
+            rebuilt = rebuilding.await?;
+            if let Some(rebuilt) = &rebuilt {
+                tracing::warn!(%partition, object = %manifest.object, "a missing or damaged manifest is rebuilt from its slabs");
+                if manifest.object.timeline == to.timeline() {
+                    store.put_back(&manifest, rebuilt).await?;
+                    return Ok(None);
+                }
+            }
+        }
         let mut job = self.job(partition, to)?;
         job.log.keep_from(job.log.noted().start);
         // A footer needs the outcome of each transaction in its slab.
-        if job.log.commitment()?.stable_end < tier.end() {
+        if rebuilt.is_none() && job.log.commitment()?.stable_end < tier.end() {
             return Err(Error::Changed);
         }
         let leader_epoch = Some(job.log.noted().leader_epoch);
@@ -119,9 +136,10 @@ impl Tiers {
             history: History { epochs, start },
             may_shorten: level >= HEALING_LEVEL,
         };
-        let slabs = match sound(self.stores().manifest(&manifest).await)? {
-            Some(listed) => mending.slabs(&listed.slabs, pauses).await?,
-            None => mending.manifest(&manifest).await?,
+        let slabs = match (listed, rebuilt) {
+            (Some(listed), _) => mending.slabs(&listed.slabs, pauses).await?,
+            (None, Some(rebuilt)) => Some(rebuilt.slabs),
+            (None, None) => mending.manifest(&manifest).await?,
         };
         Ok(slabs.map(|slabs| Consolidated {
             slabs,
@@ -131,22 +149,9 @@ impl Tiers {
 }
 
 impl Mending<'_> {
-    /// The manifest is missing or damaged.
+    /// The manifest is missing or damaged, and its slabs do not give it.
     async fn manifest(&self, lost: &ManifestRef) -> Result<Option<Vec<Slab>>, Error> {
-        let (partition, store) = (self.partition, self.tiers.stores().own.as_ref());
-        let store = store.ok_or(Error::Changed)?;
-        let rebuilt = self
-            .tiers
-            .stores()
-            .rebuild(LogKey::Partition(partition), lost);
-        if let Some(rebuilt) = rebuilt.await? {
-            tracing::warn!(%partition, object = %lost.object, "a missing or damaged manifest is rebuilt from its slabs");
-            if lost.object.timeline != self.job.to.timeline() {
-                return Ok(Some(rebuilt.slabs));
-            }
-            store.put_back(lost, &rebuilt).await?;
-            return Ok(None);
-        }
+        let partition = self.partition;
         if self.history.start > self.start {
             return Ok(None);
         }

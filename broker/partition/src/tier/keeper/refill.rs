@@ -42,7 +42,9 @@ async fn load(
     of: &ManifestRef,
     from: Offset,
 ) -> Result<Refill, Error> {
-    let manifest = remote.manifest(of).await?;
+    let note =
+        |error: &Error| remote.note_unreadable(partition, Offset(of.start)..Offset(of.end), error);
+    let manifest = remote.manifest(of).await.inspect_err(note)?;
     let slab = manifest.slabs.iter().rfind(|slab| slab.from <= from.0);
     let slab = slab.ok_or_else(|| lacks(&of.object, from))?;
     if from.0 == of.end {
