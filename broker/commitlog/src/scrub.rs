@@ -14,7 +14,7 @@ use model::{
 use rustix::fs::Advice;
 
 use crate::{
-    Error, Log,
+    Error, Log, Reader,
     reader::{Shared, is_unreadable},
     segment::{
         Segment,
@@ -113,12 +113,22 @@ impl Log {
         }
     }
 
+    /// As [`Reader::hole_at`].
+    ///
+    /// # Errors
+    /// [`Error::Io`].
+    pub fn hole_at(&self, offset: Offset) -> Result<Option<Hole>, Error> {
+        self.reader().hole_at(offset)
+    }
+}
+
+impl Reader {
     /// What is damaged at `offset` or right before it; `None` when that can be read.
     ///
     /// # Errors
     /// [`Error::Io`].
     pub fn hole_at(&self, offset: Offset) -> Result<Option<Hole>, Error> {
-        let shared = self.reader().shared;
+        let shared = &self.shared;
         let Some(segment) = shared.segment_for(offset) else {
             return Ok(None);
         };
@@ -127,7 +137,7 @@ impl Log {
         let first = scan::header_at(&segment, position)?.filter(|_| position > 0);
         let next = first.map_or(segment.base, |header| header.base_offset);
         let seen = Look {
-            shared: &shared,
+            shared,
             segment: &segment,
             pace: &mut |_| true,
             until: offset,

@@ -464,6 +464,11 @@ impl Replica {
         self.forget_source_producers();
     }
 
+    /// Counts a batch that has been put back into a hole of the log.
+    pub fn observe_repaired(&mut self, header: &model::batch::Header) {
+        self.producers.observe_repaired(header);
+    }
+
     /// Forgets producers whose last batch is of `before_ms` or earlier.
     pub fn expire_producers(&mut self, before_ms: i64) {
         self.producers.expire(before_ms);

@@ -128,6 +128,8 @@ pub struct Local {
     pub(crate) elected: Option<Membership>,
     /// The producers were counted from this offset on, without a file that has the older ones.
     pub(crate) counted_from: Option<Offset>,
+    /// See [`Self::damaged_at`].
+    pub(crate) damaged_at: Option<Offset>,
     pub(crate) tiered_producers: Option<TieredProducers>,
     pub(crate) leader_compacted_to: Offset,
 }

@@ -119,6 +119,7 @@ impl Opening<'_> {
             tier: None,
             elected: None,
             counted_from: counted.from,
+            damaged_at: counted.damaged_at,
             tiered_producers: None,
             leader_compacted_to: Offset(0),
             awaits_checks: false,
@@ -161,6 +162,7 @@ impl Loaded {
                     producers: Producers::default(),
                     bytes: 0,
                     from: None,
+                    damaged_at: None,
                 });
                 (log, counted)
             }

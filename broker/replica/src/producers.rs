@@ -13,7 +13,7 @@ use std::{
 use bytes::{Buf, Bytes};
 use commitlog::{Error, Reader};
 use machine::replica::producers::Producers;
-use model::{Epoch, Offset, batch::txn::Marker};
+use model::{Epoch, Offset, batch::Batch, batch::txn::Marker};
 
 use crate::AbortedIndex;
 
@@ -44,6 +44,8 @@ pub(crate) struct Counted {
     pub bytes: u64,
     /// The log's start, if it is above 0 and no file had the producers below it.
     pub from: Option<Offset>,
+    /// The first damaged batch. Its producer is not counted.
+    pub damaged_at: Option<Offset>,
 }
 
 impl Snapshot {
@@ -146,16 +148,14 @@ pub(crate) fn recount(
     aborted: &AbortedIndex,
     watermark: Offset,
 ) -> Result<Counted, Error> {
+    let (start, kept_path) = (reader.start_offset(), directory.join(KEPT));
+    // Its batches below the start are committed, also if the log was cut below its end.
+    let kept = load(&kept_path).filter(|kept| kept.end >= start);
+    let is_kept_outdated = kept.as_ref().is_some_and(|kept| !kept.fits(reader));
     let known = [FILE, BEFORE, KEPT].into_iter().filter_map(|file| {
         let path = directory.join(file);
-        let known = load(&path).filter(|stored| {
-            (reader.start_offset()..=reader.end_offset()).contains(&stored.end)
-                // Of records that were all deleted nothing is known.
-                && last_epoch(reader, stored.end)
-                    .zip(stored.epoch)
-                    .is_none_or(|(there, named)| there == named)
-        });
-        if known.is_none() {
+        let known = load(&path).filter(|stored| stored.fits(reader));
+        if known.is_none() && !(file == KEPT && is_kept_outdated) {
             let _missing = fs::remove_file(path);
         }
         known
@@ -171,12 +171,16 @@ pub(crate) fn recount(
         Some(stored) if rewind(stored.end)? >= stored.last_abort => (stored.end, stored.producers),
         _ => {
             rewind(Offset(0))?;
-            counted_from = Some(reader.start_offset()).filter(|start| start.0 > 0);
-            (reader.start_offset(), Producers::default())
+            let mut producers = Producers::default();
+            match kept {
+                Some(kept) => producers.inherit(kept.producers, start),
+                None => counted_from = Some(start).filter(|start| start.0 > 0),
+            }
+            (start, producers)
         }
     };
     let (mut bytes, mut has_transactions) = (0, had_aborts || producers.has_transactions());
-    let counted = reader.batches(from, |batch| {
+    let counted = intact_batches(reader, from, |batch| {
         bytes += batch.header.size_bytes() as u64;
         has_transactions |= batch.header.is_transactional() && batch.header.is_idempotent();
         let Some(marker) = Marker::of(batch) else {
@@ -187,6 +191,7 @@ pub(crate) fn recount(
         transactions.settle(watermark);
         aborted.extend(transactions.take_aborts());
     });
+    let damaged_at = counted.as_ref().err().and_then(damaged_offset);
     match counted {
         // An abort that was missed would show its records to readers of committed records.
         Err(error) if has_transactions => return Err(error),
@@ -198,11 +203,42 @@ pub(crate) fn recount(
         Ok(()) => {}
     }
     aborted.end_rebuild();
+    let replace =
+        || Snapshot::of(directory, reader, &producers, aborted).is_some_and(|now| now.keep());
+    if is_kept_outdated && !replace() {
+        let _missing = fs::remove_file(kept_path);
+    }
     Ok(Counted {
         producers,
         bytes,
         from: counted_from,
+        damaged_at,
     })
+}
+
+/// As [`Reader::batches`], but goes on behind each damaged part. Returns the first error.
+fn intact_batches(
+    reader: &Reader,
+    mut from: Offset,
+    mut see: impl FnMut(&Batch),
+) -> Result<(), Error> {
+    let mut outcome = Ok(());
+    while let Err(error) = reader.batches(from, &mut see) {
+        let hole = damaged_offset(&error).and_then(|offset| reader.hole_at(offset).ok()?);
+        outcome = outcome.and(Err(error));
+        match hole.filter(|hole| hole.next > from) {
+            Some(hole) => from = hole.next,
+            None => break,
+        }
+    }
+    outcome
+}
+
+fn damaged_offset(error: &Error) -> Option<Offset> {
+    match error {
+        Error::Corrupt { offset, .. } => Some(*offset),
+        _ => None,
+    }
 }
 
 /// Of a log that begins anew the files say nothing.
@@ -223,6 +259,17 @@ struct Stored {
     epoch: Option<Epoch>,
     last_abort: Option<Offset>,
     producers: Producers,
+}
+
+impl Stored {
+    /// Whether it describes this log up to its end.
+    fn fits(&self, reader: &Reader) -> bool {
+        (reader.start_offset()..=reader.end_offset()).contains(&self.end)
+            // Of records that were all deleted nothing is known.
+            && last_epoch(reader, self.end)
+                .zip(self.epoch)
+                .is_none_or(|(there, named)| there == named)
+    }
 }
 
 fn load(path: &Path) -> Option<Stored> {

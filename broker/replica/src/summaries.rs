@@ -120,6 +120,7 @@ impl Summary {
             producers: Producers::decode(encoded)?,
             bytes,
             from: None,
+            damaged_at: None,
         })
     }
 }

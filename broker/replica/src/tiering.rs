@@ -70,6 +70,9 @@ impl Local {
         let start = self.log.start_offset();
         let deleted = tier.start.min(self.deletable_end()).max(start);
         let upto = needs.limit(Cleaning::LocalRetention);
+        if deleted > start {
+            self.keep_producers(deleted);
+        }
         // Whole segments go first, because that also works on a full disk.
         let log = &mut self.log;
         let hidden = log.retain(Retention::NOTHING, wall_ms, deleted);

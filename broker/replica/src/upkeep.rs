@@ -94,6 +94,28 @@ impl Local {
         }
     }
 
+    /// A damaged batch that opening has met. Its producer is unknown until [`Self::patch`].
+    #[must_use]
+    pub fn damaged_at(&self) -> Option<Offset> {
+        self.damaged_at
+    }
+
+    /// Fills a hole of the log, and counts the producers of its batches.
+    ///
+    /// # Errors
+    /// As [`commitlog::Log::patch`].
+    pub fn patch(
+        &mut self,
+        hole: &commitlog::Hole,
+        batches: &bytes::Bytes,
+    ) -> Result<(), commitlog::Error> {
+        self.log.patch(hole, batches)?;
+        for batch in model::batch::split(batches.clone())? {
+            self.machine.observe_repaired(&batch.header);
+        }
+        Ok(())
+    }
+
     /// Forgets producers without a batch since `since_ms`.
     pub fn expire_producers(&mut self, since_ms: i64) {
         self.machine.expire_producers(since_ms);

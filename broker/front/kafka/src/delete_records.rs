@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use broker_metadata::Freshness;
 use futures::StreamExt;
 use futures::stream::FuturesOrdered;
 use kafka_wire::messages::delete_records::{
@@ -86,7 +87,11 @@ async fn delete(
         .map_err(|missing| missing.code)?;
     let status = replicas::leading(&replica, -1)?;
     if !replica.deletes() || image.links.mirror(replica.partition().topic).is_some() {
-        return Err(ErrorCode::PolicyViolation);
+        // No client retries a refusal, and the topic may have changed.
+        return Err(match front.metadata.freshness(Instant::now()) {
+            Freshness::Current => ErrorCode::PolicyViolation,
+            Freshness::Behind | Freshness::CutOff => ErrorCode::NotLeaderOrFollower,
+        });
     }
     let before = match asked.offset {
         ALL => status.readable_end,

@@ -194,6 +194,18 @@ impl Producers {
         });
     }
 
+    /// Takes note of a batch that was unreadable, unless a later one of its producer is known.
+    pub(super) fn observe_repaired(&mut self, header: &Header) {
+        let newest = self
+            .by_id
+            .get(&header.producer_id)
+            .and_then(Producer::newest);
+        // A log with transactions does not open with an unreadable batch.
+        if !header.is_transactional() && newest < Some(header.base_offset) {
+            self.observe(header);
+        }
+    }
+
     /// Takes note of a marker in the log.
     pub fn observe_marker(&mut self, header: &Header, marker: Marker) {
         self.transactions.end(marker, header.base_offset);

@@ -85,7 +85,7 @@ impl Driver {
         };
         hosted.scrubbing.asked.remove(&hole.from);
         hosted.look_again();
-        let patched = batches.map(|batches| hosted.local.log_mut().patch(hole, &batches));
+        let patched = batches.map(|batches| hosted.local.patch(hole, &batches));
         if let Some(Ok(())) = patched {
             hosted.scrubbing.told.remove(&hole.from);
             self.context.metrics.repaired();

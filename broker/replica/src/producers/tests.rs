@@ -131,3 +131,38 @@ fn file_of_a_build_that_named_no_epoch_is_believed() {
     let found = recounted(&path, &log);
     assert_eq!((found.producers, found.bytes), (of(&log), 0));
 }
+
+#[test]
+fn the_producers_of_deleted_batches_outlive_a_cut_below_the_end_of_their_file() {
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("log");
+    let (mut log, _) = Log::open(&path, commitlog::Config::default()).unwrap();
+    (1..=3).for_each(|producer| append(&mut log, producer, 0));
+    let all = Snapshot::of(&path, &log.reader(), &of(&log), &AbortedIndex::new(&path));
+    assert!(all.unwrap().keep());
+    log.delete_before(Offset(1)).unwrap();
+    log.truncate_to(Offset(2)).unwrap();
+    // The second count reads the file that the first has replaced.
+    for _ in 0..2 {
+        let ids = Vec::from_iter(counted(&path, &log).active().map(|producer| producer.id));
+        assert_eq!(ids, [1, 2]);
+    }
+}
+
+#[test]
+fn the_batches_around_a_damaged_one_are_counted() {
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("log");
+    let (mut log, _) = Log::open(&path, commitlog::Config::default()).unwrap();
+    (1..=3).for_each(|producer| append(&mut log, producer, 0));
+    log.close().unwrap();
+    let segment = path.join("00000000000000000000.log");
+    let mut bytes = fs::read(&segment).unwrap();
+    let end_of_second = bytes.len() / 3 * 2 - 1;
+    *bytes.get_mut(end_of_second).unwrap() ^= 1;
+    fs::write(segment, bytes).unwrap();
+    let (log, _) = Log::open(&path, commitlog::Config::default()).unwrap();
+    let found = recounted(&path, &log);
+    let ids = Vec::from_iter(found.producers.active().map(|producer| producer.id));
+    assert_eq!((ids, found.damaged_at), (vec![1, 3], Some(Offset(1))));
+}

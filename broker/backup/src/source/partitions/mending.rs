@@ -104,26 +104,32 @@ impl Tiers {
     ) -> Result<Option<Consolidated>, Error> {
         let manifest = tier.manifest.ok_or(Error::Changed)?;
         let listed = sound(self.stores().manifest(&manifest).await)?;
-        let mut rebuilt = None;
-        // This needs no log. A new leader may be waiting for the manifest to fill its log.
         if listed.is_none() {
+            // This needs no log. A new leader may be waiting for the manifest to fill its log.
+            let leader_epoch = self
+                .roster()
+                .get(partition)
+                .ok_or(Error::Changed)?
+                .status()
+                .leader_epoch;
             let store = self.stores().own.as_ref().ok_or(Error::Changed)?;
-            let rebuilding = self
-                .stores()
-                .rebuild(LogKey::Partition(partition), &manifest);
-            rebuilt = rebuilding.await?;
-            if let Some(rebuilt) = &rebuilt {
+            let log = LogKey::Partition(partition);
+            if let Some(rebuilt) = self.stores().rebuild(log, &manifest).await? {
                 tracing::warn!(%partition, object = %manifest.object, "a missing or damaged manifest is rebuilt from its slabs");
-                if manifest.object.timeline == to.timeline() {
-                    store.put_back(&manifest, rebuilt).await?;
-                    return Ok(None);
+                if manifest.object.timeline != to.timeline() {
+                    return Ok(Some(Consolidated {
+                        slabs: rebuilt.slabs,
+                        leader_epoch: Some(leader_epoch),
+                    }));
                 }
+                store.put_back(&manifest, &rebuilt).await?;
+                return Ok(None);
             }
         }
         let mut job = self.job(partition, to)?;
         job.log.keep_from(job.log.noted().start);
         // A footer needs the outcome of each transaction in its slab.
-        if rebuilt.is_none() && job.log.commitment()?.stable_end < tier.end() {
+        if job.log.commitment()?.stable_end < tier.end() {
             return Err(Error::Changed);
         }
         let leader_epoch = Some(job.log.noted().leader_epoch);
@@ -136,10 +142,9 @@ impl Tiers {
             history: History { epochs, start },
             may_shorten: level >= HEALING_LEVEL,
         };
-        let slabs = match (listed, rebuilt) {
-            (Some(listed), _) => mending.slabs(&listed.slabs, pauses).await?,
-            (None, Some(rebuilt)) => Some(rebuilt.slabs),
-            (None, None) => mending.manifest(&manifest).await?,
+        let slabs = match listed {
+            Some(listed) => mending.slabs(&listed.slabs, pauses).await?,
+            None => mending.manifest(&manifest).await?,
         };
         Ok(slabs.map(|slabs| Consolidated {
             slabs,

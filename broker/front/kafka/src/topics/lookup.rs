@@ -48,7 +48,7 @@ impl<'a> Lookup<'a> {
         Ok(self.front.metadata.image())
     }
 
-    async fn catch_up(&self) -> Result<(), Failure> {
+    pub(crate) async fn catch_up(&self) -> Result<(), Failure> {
         let caught_up = || self.front.metadata.catch_up_together();
         self.caught_up.get_or_try_init(caught_up).await?;
         Ok(())

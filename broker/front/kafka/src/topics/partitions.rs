@@ -83,6 +83,10 @@ async fn grow(
         ));
     };
     super::check_not_of_mqtt(&topic.name)?;
+    if front.metadata.image().links.mirror(topic.id).is_some() {
+        // The mirror may have been promoted.
+        lookup.catch_up().await?;
+    }
     if let Some(mirror) = front.metadata.image().links.mirror(topic.id) {
         let message = format!(
             "the topic is a mirror of the link {}, and has the partitions of its source; add them there, or promote the topic",

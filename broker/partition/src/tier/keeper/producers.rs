@@ -38,14 +38,19 @@ async fn load(
     manifest: &ManifestRef,
     below: Offset,
 ) -> Result<Producers, Error> {
-    let manifest = remote.manifest(manifest).await?;
+    let offsets = Offset(manifest.start)..Offset(manifest.end);
+    let note = |error: &Error| remote.note_unreadable(partition, offsets.clone(), error);
+    let manifest = remote.manifest(manifest).await.inspect_err(note)?;
     let begun = manifest.slabs.partition_point(|slab| slab.from < below.0);
     let slabs = manifest.slabs.get(..begun).unwrap_or_default();
     // A missing slab may come back, whereas the summary would count its producers as lost.
     if let Some(last) = slabs.last() {
         match remote.extra(last).await {
             Ok(extra) => return Ok(extra.producers),
-            Err(error) if error.is_missing() || !error.is_damage() => return Err(error),
+            Err(error) if error.is_missing() || !error.is_damage() => {
+                remote.note_damage(partition, last, &error);
+                return Err(error);
+            }
             Err(_) => {}
         }
     }
