@@ -70,6 +70,7 @@ pub(crate) enum Kind {
 }
 
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub(crate) struct Fault {
     pub(crate) kind: Kind,
     /// Since the cluster has formed.

@@ -56,6 +56,11 @@ fn main() -> anyhow::Result<ExitCode> {
         Command::Replay(choice) => {
             let report = runner.run(&choice.scenario()?)?;
             print!("{}", report.timeline);
+            let verdict = report.violation.as_ref().map_or_else(
+                || "PASSED".to_owned(),
+                |broken| format!("FAILED: {}: {}", broken.rule, broken.detail),
+            );
+            println!("{verdict} (digest {:016x})", report.digest);
             report.violation.is_none()
         }
         Command::Shrink(choice) => {

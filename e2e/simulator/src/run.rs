@@ -38,7 +38,7 @@ pub(crate) struct Runner {
     disks: PathBuf,
 }
 
-#[derive(Serialize, Deserialize)]
+#[derive(Default, Serialize, Deserialize)]
 pub(crate) struct Report {
     pub(crate) violation: Option<Violation>,
     pub(crate) counts: Counts,
@@ -73,8 +73,18 @@ impl Runner {
             .context("the input is a pipe")?
             .write_all(&serde_json::to_vec(scenario)?)?;
         let output = child.wait_with_output()?;
-        serde_json::from_slice(&output.stdout)
-            .with_context(|| format!("the simulator has failed at seed {}", scenario.seed))
+        Ok(
+            serde_json::from_slice(&output.stdout).unwrap_or_else(|_| Report {
+                violation: Some(Violation {
+                    rule: "the simulator reports on each scenario".to_owned(),
+                    detail: format!(
+                        "it has ended with {}; the cause is on standard error",
+                        output.status
+                    ),
+                }),
+                ..Report::default()
+            }),
+        )
     }
 
     pub(crate) fn run_here(self) -> anyhow::Result<bool> {

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 use std::fs;
+use std::path::Path;
 use std::time::Duration;
 
-use anyhow::Context as _;
+use anyhow::{Context as _, ensure};
 use fastrand::Rng;
 use serde::{Deserialize, Serialize};
 
@@ -59,6 +60,7 @@ const BOUNDS: Bounds = &[
 ];
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub(crate) struct Scenario {
     /// Decides all chance during the run.
     pub(crate) seed: u64,
@@ -102,15 +104,37 @@ impl Choice {
     pub(crate) fn scenario(&self) -> anyhow::Result<Scenario> {
         let Choice { scenario, only } = self;
         if let Ok(seed) = scenario.parse() {
+            workload::check_names(&only.workloads)?;
             return Ok(Scenario::draw(seed, only));
         }
-        let text = fs::read(scenario)
-            .with_context(|| format!("{scenario} is neither a seed nor a file"))?;
-        serde_json::from_slice(&text).with_context(|| format!("{scenario} is not a scenario"))
+        ensure!(
+            only.workloads.is_empty() && only.faults.is_empty(),
+            "--workloads and --faults apply only to a seed; edit {scenario} instead"
+        );
+        Scenario::read(Path::new(scenario))
     }
 }
 
 impl Scenario {
+    pub(crate) fn read(path: &Path) -> anyhow::Result<Self> {
+        let text = fs::read(path).with_context(|| format!("cannot read {}", path.display()))?;
+        Self::parse(&text).with_context(|| format!("{} is not a scenario", path.display()))
+    }
+
+    fn parse(json: &[u8]) -> anyhow::Result<Self> {
+        let scenario: Self = serde_json::from_slice(json)?;
+        ensure!(
+            (3..=5).contains(&scenario.brokers),
+            "brokers must be 3, 4 or 5"
+        );
+        ensure!(
+            scenario.preempts_one_in > 0,
+            "preempts_one_in must be 1 or more"
+        );
+        workload::check_names(&scenario.workloads)?;
+        Ok(scenario)
+    }
+
     pub(crate) fn draw(seed: u64, only: &Only) -> Self {
         let rng = &mut Rng::with_seed(seed);
         let brokers = [3, 3, 3, 4, 5][rng.usize(..5)];
@@ -185,6 +209,39 @@ fn draw_bounds(rng: &mut Rng, bounds: Bounds, settings: &mut Settings) {
         let value = values[rng.usize(..values.len())];
         if rng.u8(..3) > 0 {
             settings.insert((*key).to_owned(), value.to_owned());
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_wrong_field_is_refused_by_its_name() {
+        let drawn = serde_json::to_value(Scenario::draw(1, &Only::default())).unwrap();
+        for (field, value, words) in [
+            ("brokers", json!(0), "brokers must be"),
+            ("shedule", json!(4), "unknown field `shedule`"),
+            ("workloads", json!(["group"]), "there is no workload group"),
+            ("workloads", json!(["recovery", "records"]), "runs alone"),
+        ] {
+            let mut edited = drawn.clone();
+            edited[field] = value;
+            let error = Scenario::parse(edited.to_string().as_bytes()).unwrap_err();
+            assert!(error.to_string().contains(words), "{error}");
+        }
+    }
+
+    #[test]
+    fn each_kept_scenario_can_be_read() {
+        for entry in ["kept", "kept-long"]
+            .into_iter()
+            .flat_map(|folder| fs::read_dir(folder).unwrap())
+        {
+            Scenario::read(&entry.unwrap().path()).unwrap();
         }
     }
 }

@@ -6,10 +6,12 @@ use std::sync::{Mutex, mpsc};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use std::{fs, thread};
 
+use anyhow::Context as _;
+
 use crate::check::{Counts, Violation};
-use crate::coverage;
 use crate::run::{Report, Runner};
 use crate::scenario::{Only, Scenario};
+use crate::{coverage, workload};
 
 #[derive(clap::Args)]
 pub(crate) struct Options {
@@ -53,6 +55,7 @@ struct Totals {
 /// Returns whether all have passed.
 pub(crate) fn run(runner: &Runner, options: &Options) -> anyhow::Result<bool> {
     let (began, from) = (Instant::now(), options.from.unwrap_or_else(new_seed));
+    workload::check_names(&options.only.workloads)?;
     println!("seeds from {from}");
     let limit = options.minutes.map_or(Duration::MAX, Duration::from_mins);
     let drawn = (from..).take(options.count.unwrap_or(usize::MAX));
@@ -63,8 +66,7 @@ pub(crate) fn run(runner: &Runner, options: &Options) -> anyhow::Result<bool> {
         .map_or_else(|| Ok(Vec::new()), read_kept)?;
     let scenarios = Mutex::new(
         kept.into_iter()
-            .chain(drawn)
-            .take_while(|_| began.elapsed() < limit),
+            .chain(drawn.take_while(|_| began.elapsed() < limit)),
     );
     let next = || scenarios.lock().ok()?.next();
     let jobs = options
@@ -90,6 +92,10 @@ pub(crate) fn run(runner: &Runner, options: &Options) -> anyhow::Result<bool> {
         }
         anyhow::Ok(())
     })?;
+    anyhow::ensure!(
+        totals.runs > 0,
+        "no scenario has run; raise --count or --minutes"
+    );
     totals.print(began.elapsed());
     let missing = if options.cover {
         coverage::missing(&totals.counts)
@@ -112,9 +118,16 @@ fn judge(runner: &Runner, scenario: &Scenario, twice: bool) -> anyhow::Result<Re
                 .lines()
                 .zip(second.timeline.lines())
                 .find(|(a, b)| a != b);
+            let broken = report
+                .violation
+                .take()
+                .or(second.violation)
+                .map(|of| of.rule);
+            let also =
+                broken.map_or_else(String::new, |rule| format!("; one run also broke: {rule}"));
             report.violation = Some(Violation {
                 rule: "one seed gives one history".to_owned(),
-                detail: format!("the first lines that differ are {pair:#?}"),
+                detail: format!("the first lines that differ are {pair:#?}{also}"),
             });
         }
     }
@@ -136,10 +149,12 @@ pub(crate) fn save(name: &str, scenario: &Scenario, report: &Report) -> anyhow::
 
 fn read_kept(folder: &Path) -> anyhow::Result<Vec<(String, Scenario)>> {
     let mut kept = Vec::new();
-    for entry in fs::read_dir(folder)? {
+    for entry in
+        fs::read_dir(folder).with_context(|| format!("cannot read {}", folder.display()))?
+    {
         let path = entry?.path();
         let name = path.file_stem().unwrap_or_default().display().to_string();
-        kept.push((name, serde_json::from_slice(&fs::read(path)?)?));
+        kept.push((name, Scenario::read(&path)?));
     }
     Ok(kept)
 }
@@ -172,6 +187,7 @@ impl Totals {
     }
 
     fn print(&self, took: Duration) {
+        println!("    times  event");
         self.counts
             .iter()
             .for_each(|(name, count)| println!("{count:>9}  {name}"));

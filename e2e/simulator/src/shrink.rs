@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 use std::path::PathBuf;
+use std::sync::Mutex;
 use std::thread;
 
 use anyhow::Context as _;
@@ -23,14 +24,24 @@ struct Shrinker<F> {
 
 /// Returns the path of the saved scenario and its timeline, without their extensions.
 pub(crate) fn run(runner: &Runner, scenario: Scenario) -> anyhow::Result<PathBuf> {
-    let broken_rule = |scenario: &Scenario| {
-        let violation = runner.run(scenario)?.violation;
-        anyhow::Ok(violation.map(|violation| violation.rule))
+    let violation = runner.run(&scenario)?.violation;
+    let rule = violation.context("the scenario passes")?.rule;
+    println!("the scenario breaks: {rule}");
+    // Each smaller failure is saved at once, so an interrupted run leaves the newest.
+    let name = Mutex::new(format!("{}-shrunk", scenario.seed));
+    let fails = |smaller: &Scenario| {
+        let report = runner.run(smaller)?;
+        let is_same = report
+            .violation
+            .as_ref()
+            .is_some_and(|broken| broken.rule == rule);
+        if is_same {
+            search::save(&name.lock().expect("no run panics"), smaller, &report)?;
+        }
+        Ok(is_same)
     };
-    let rule = broken_rule(&scenario)?.context("the scenario passes")?;
-    let fails = |smaller: &Scenario| Ok(broken_rule(smaller)?.as_ref() == Some(&rule));
     let shrunk = Shrinker { scenario, fails }.shrink()?;
-    let name = format!("{}-shrunk", shrunk.seed);
+    let name = name.into_inner().expect("no run panics");
     search::save(&name, &shrunk, &runner.run(&shrunk)?)
 }
 
@@ -103,6 +114,8 @@ impl<F: Fn(&Scenario) -> anyhow::Result<bool> + Sync> Shrinker<F> {
                 failing.workloads
             );
             self.scenario = failing;
+        } else {
+            println!("a smaller scenario passes");
         }
         Ok(())
     }

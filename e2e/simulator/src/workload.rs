@@ -87,6 +87,20 @@ pub(crate) fn named(name: &str) -> Option<&'static Workload> {
     ALL.iter().find(|workload| workload.name == name)
 }
 
+/// Refuses a list that no run can have.
+pub(crate) fn check_names(names: &[String]) -> anyhow::Result<()> {
+    if let Some(name) = names.iter().find(|name| named(name).is_none()) {
+        let all = Vec::from_iter(ALL.iter().map(|workload| workload.name)).join(", ");
+        anyhow::bail!("there is no workload {name}; the workloads are {all}");
+    }
+    let has_recovery = names.iter().any(|name| name == recovery::WORKLOAD.name);
+    anyhow::ensure!(
+        !has_recovery || names.len() == 1,
+        "the workload recovery runs alone"
+    );
+    Ok(())
+}
+
 /// A few workloads, and administration beside half of the seeds.
 pub(crate) fn draw(rng: &mut Rng) -> Vec<String> {
     let mut names: Vec<_> = ALL.iter().map(|workload| workload.name).collect();

@@ -37,6 +37,7 @@ pub struct Process {
     pub(crate) futexes: Futexes,
     pub(crate) supervisor: Supervisor,
     child: RefCell<Child>,
+    is_told_to_end: Cell<bool>,
     clock: Clock,
     threads: RefCell<BTreeMap<u32, Task<()>>>,
     output: RefCell<Vec<u8>>,
@@ -93,6 +94,7 @@ impl Process {
             pauses: Cell::new(0),
             wants_sigterm: Cell::new(false),
             status: Cell::new(None),
+            is_told_to_end: Cell::new(false),
             changes: Changes::default(),
         });
         host.processes.borrow_mut().push(Rc::downgrade(&process));
@@ -103,6 +105,17 @@ impl Process {
     }
 
     pub fn kill(&self) {
+        self.is_told_to_end
+            .update(|is_told| is_told || self.status().is_none());
+        self.reap();
+    }
+
+    /// False if the process has ended without [`Self::kill`] and [`Self::terminate`].
+    pub fn is_told_to_end(&self) -> bool {
+        self.is_told_to_end.get()
+    }
+
+    fn reap(&self) {
         if self.status.get().is_some() {
             return;
         }
@@ -116,6 +129,7 @@ impl Process {
 
     /// Sends SIGTERM. It arrives when a thread next returns from `epoll_wait`.
     pub fn terminate(&self) {
+        self.is_told_to_end.set(true);
         self.wants_sigterm.set(true);
     }
 
@@ -167,7 +181,7 @@ impl Process {
             )
         });
         if call.is_none() {
-            self.kill();
+            self.reap();
         }
         call
     }

@@ -106,8 +106,9 @@ impl Broker {
                 format_args!("the process has ended with {status}"),
             );
             let is_permitted = self.exit_permits.get() > 0 && status.code() == Some(1);
+            let is_orderly = status.success() || status.signal() == Some(SIGKILL);
             ensure!(
-                status.success() || status.signal() == Some(SIGKILL) || is_permitted,
+                (is_orderly && process.is_told_to_end()) || is_permitted,
                 "a broker ends only when it is told to, or when its disk fails",
                 "{name} has ended with {status}"
             );

@@ -16,7 +16,7 @@ const HEALING_WAIT: Duration = Duration::from_secs(200);
 
 pub(super) async fn strike(cluster: &Cluster, fault: &Fault, end: Duration) {
     let Some(_one_at_a_time) = timeout(end.saturating_sub(now()), cluster.loss.lock()).await else {
-        return;
+        return skip(fault);
     };
     let drawn = &cluster.brokers[fault.broker % cluster.brokers.len()];
     let copy = (fault.kind == Kind::OldDisk)
@@ -34,7 +34,7 @@ pub(super) async fn strike(cluster: &Cluster, fault: &Fault, end: Duration) {
         fault.await_event(cluster).await;
     };
     if timeout(end.saturating_sub(now()), prepare).await.is_none() {
-        return;
+        return skip(fault);
     }
     let lasts = Duration::from_millis(fault.lasts_ms);
     let is_replaced = matches!(fault.kind, Kind::LostDisk | Kind::OldDisk);
@@ -64,6 +64,17 @@ pub(super) async fn strike(cluster: &Cluster, fault: &Fault, end: Duration) {
         // The broker may not have found the damage yet, so this is the last loss.
         sleep_until(end).await;
     }
+}
+
+fn skip(fault: &Fault) {
+    let kind = fault.kind;
+    trace::note(
+        "fault",
+        format_args!(
+            "{kind} is skipped, because the cluster could not bear a loss before the load ended"
+        ),
+    );
+    crate::check::count(format!("skipped fault: {kind}"));
 }
 
 pub(super) async fn lose_power(broker: &Broker, lasts: Duration) {

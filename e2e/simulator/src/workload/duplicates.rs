@@ -39,9 +39,14 @@ pub(crate) async fn review(cluster: &Rc<Cluster>) {
     let Some((partition, first_offset)) = FIRST_COPY.take() else {
         return;
     };
-    let has_started_over =
-        trace::with_lines(|lines| lines.iter().any(|line| line.text.contains(STARTS_OVER)));
     let mut client = Client::new(cluster, "reader");
+    let Some(topic) = time::timeout(ANSWER_WAIT, client.describe(&partition.topic)).await else {
+        return;
+    };
+    let name = format!("partition={}-{} ", topic.topic_id, partition.index);
+    let starts_over =
+        |line: &trace::Line| line.text.contains(STARTS_OVER) && line.text.contains(&name);
+    let has_started_over = trace::with_lines(|lines| lines.iter().any(starts_over));
     let offsets = time::timeout(ANSWER_WAIT, client.offsets(&partition, Uncommitted)).await;
     if has_started_over && offsets.is_some_and(|offsets| offsets.start > first_offset) {
         check::withdraw_violation(&FORGOTTEN);

@@ -219,7 +219,10 @@ impl User {
             true => check::excuse(&LATE),
             false => check::fail(
                 "nothing passes after a revocation",
-                format_args!("{passed} was sent {since:?} after that of {}", self.name),
+                format_args!(
+                    "{passed} was sent {since:?} after the revocation of {}",
+                    self.name
+                ),
             ),
         }
     }
