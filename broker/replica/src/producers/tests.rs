@@ -153,15 +153,21 @@ fn the_producers_of_deleted_batches_outlive_a_cut_below_the_end_of_their_file() 
 fn the_batches_around_a_damaged_one_are_counted() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("log");
-    let (mut log, _) = Log::open(&path, commitlog::Config::default()).unwrap();
+    // A damaged part reaches to the next entry of the index.
+    let config = || commitlog::Config {
+        index_interval_bytes: 1,
+        ..Default::default()
+    };
+    let (mut log, _) = Log::open(&path, config()).unwrap();
     (1..=3).for_each(|producer| append(&mut log, producer, 0));
     log.close().unwrap();
+    // Opened again, it has no batch in memory.
+    let (log, _) = Log::open(&path, config()).unwrap();
     let segment = path.join("00000000000000000000.log");
     let mut bytes = fs::read(&segment).unwrap();
     let end_of_second = bytes.len() / 3 * 2 - 1;
     *bytes.get_mut(end_of_second).unwrap() ^= 1;
     fs::write(segment, bytes).unwrap();
-    let (log, _) = Log::open(&path, commitlog::Config::default()).unwrap();
     let found = recounted(&path, &log);
     let ids = Vec::from_iter(found.producers.active().map(|producer| producer.id));
     assert_eq!((ids, found.damaged_at), (vec![1, 3], Some(Offset(1))));
