@@ -4,6 +4,8 @@
 //! of deleted batches. Each names the epoch of the last record that it counts, and is believed only where the log has one
 //! of that epoch there: records that were cut may have made place for others.
 
+mod skipped;
+
 use std::{
     fs, io,
     io::Write,
@@ -105,6 +107,20 @@ impl Snapshot {
             &durable::replace(&self.directory.join(KEPT), &self.bytes),
         )
     }
+
+    /// As [`Self::keep`], when the damaged parts have changed. The snapshot counts all but those at `damaged_at`.
+    pub(crate) fn keep_without(&self, damaged_at: &[Offset]) {
+        // The older files may lack batches that were repaired.
+        for file in [FILE, BEFORE] {
+            let _missing = fs::remove_file(self.directory.join(file));
+        }
+        if self.keep() {
+            noting(
+                &self.directory,
+                &skipped::store(&self.directory, damaged_at),
+            );
+        }
+    }
 }
 
 impl Prepared {
@@ -160,6 +176,14 @@ pub(crate) fn recount(
         }
         known
     });
+    let newest = known.max_by_key(|stored| stored.end);
+    let skipped = skipped::load(directory);
+    let counted_to = newest.as_ref().map_or(start, |stored| stored.end);
+    let mut damaged_at = skipped.clone();
+    damaged_at.retain(|offset| (start..counted_to).contains(offset));
+    let is_repaired = |offset: &Offset| matches!(reader.hole_at(*offset), Ok(None));
+    // The files lack the producers of a part that was repaired since.
+    let newest = newest.filter(|_| !damaged_at.iter().any(is_repaired));
     let had_aborts = aborted.begin_rebuild();
     let rewind = |end| {
         aborted
@@ -167,10 +191,11 @@ pub(crate) fn recount(
             .map_err(Error::io("check the aborted transactions of", directory))
     };
     let mut counted_from = None;
-    let (from, mut producers) = match known.max_by_key(|stored| stored.end) {
+    let (from, mut producers) = match newest {
         Some(stored) if rewind(stored.end)? >= stored.last_abort => (stored.end, stored.producers),
         _ => {
             rewind(Offset(0))?;
+            damaged_at.clear();
             let mut producers = Producers::default();
             match kept {
                 Some(kept) => producers.inherit(kept.producers, start),
@@ -180,7 +205,6 @@ pub(crate) fn recount(
         }
     };
     let (mut bytes, mut has_transactions) = (0, had_aborts || producers.has_transactions());
-    let mut damaged_at = Vec::new();
     let counted = intact_batches(reader, from, &mut damaged_at, |batch| {
         bytes += batch.header.size_bytes() as u64;
         has_transactions |= batch.header.is_transactional() && batch.header.is_idempotent();
@@ -207,6 +231,20 @@ pub(crate) fn recount(
         || Snapshot::of(directory, reader, &producers, aborted).is_some_and(|now| now.keep());
     if is_kept_outdated && !replace() {
         let _missing = fs::remove_file(kept_path);
+    }
+    if damaged_at != skipped {
+        // A synced snapshot behind the damage lets the log open again after its first transaction.
+        let now = Snapshot::of(directory, reader, &producers, aborted);
+        let now = now.filter(|_| counted_from.is_none());
+        // The file names each part before a snapshot skips it, and until a snapshot counts it.
+        let mut all = Vec::from_iter(skipped.iter().chain(&damaged_at).copied());
+        all.sort_unstable();
+        all.dedup();
+        if noting(directory, &skipped::store(directory, &all))
+            && let Some(now) = now
+        {
+            now.keep_without(&damaged_at);
+        }
     }
     Ok(Counted {
         producers,
@@ -248,6 +286,7 @@ pub(crate) fn forget(directory: &Path) {
     for file in [FILE, BEFORE, KEPT] {
         let _missing = fs::remove_file(directory.join(file));
     }
+    let _missing = skipped::store(directory, &[]);
 }
 
 /// Epoch of the record before `end`, if it is there.

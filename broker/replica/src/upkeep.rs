@@ -111,23 +111,11 @@ impl Local {
 
     /// Whether the client has to send this batch again, because it may repeat a damaged one that is being fetched.
     pub(crate) fn awaits_repair(&self, header: &Header, writer: Writer) -> bool {
-        self.expects_producers()
+        self.is_repairing
+            && !self.damaged_at.is_empty()
             && self.machine.membership().in_sync.len() > 1
             && matches!(writer, Writer::Client)
             && header.is_idempotent()
-    }
-
-    fn expects_producers(&self) -> bool {
-        self.is_repairing && !self.damaged_at.is_empty()
-    }
-
-    /// Whether the log still has a damaged part that another replica may have, although none is being asked now.
-    /// A log with transactions is left out, because it does not open if counting meets the damage.
-    fn may_be_repaired_later(&self) -> bool {
-        let is_in_log = |offset: &Offset| *offset >= self.log.start_offset();
-        self.damaged_at.iter().any(is_in_log)
-            && self.machine.membership().replicas.len() != 1
-            && !self.machine.producers().has_transactions()
     }
 
     /// Fills a hole of the log, and counts the producers of its batches.
@@ -140,9 +128,13 @@ impl Local {
         batches: &bytes::Bytes,
     ) -> Result<(), commitlog::Error> {
         self.log.patch(hole, batches)?;
+        let was_skipped = self.damaged_at.contains(&hole.from);
         self.damaged_at.retain(|offset| *offset != hole.from);
         for batch in model::batch::split(batches.clone())? {
             self.machine.observe_repaired(&batch.header);
+        }
+        if was_skipped && let Some(producers) = self.snapshot() {
+            producers.keep_without(&self.damaged_at);
         }
         Ok(())
     }
@@ -171,10 +163,6 @@ impl Local {
 
     /// The producers as the log has them, to be written down. `None` while more is known of them than the log has.
     pub(crate) fn snapshot(&self) -> Option<Snapshot> {
-        if self.expects_producers() || self.may_be_repaired_later() {
-            // The next start would count from behind the damage, and not notice it.
-            return None;
-        }
         // Without a file, the next start also knows that producers are missing.
         if self.fault.is_some() || !self.staged.is_empty() || self.uncounted_below().is_some() {
             return None;

@@ -53,14 +53,46 @@ fn damage_that_is_met_alone_in_sync_is_met_again_at_the_next_start() {
 }
 
 #[test]
-fn the_only_replica_writes_its_producers_down_despite_damage() {
+fn a_damaged_log_opens_after_its_first_transaction_and_a_crash() {
     let directory = tempfile::tempdir().unwrap();
     write_damaged_log(directory.path());
-    let mut local = follower(directory.path());
-    let mut membership = led_by(2, 4);
-    membership.replicas.clone_from(&membership.in_sync);
-    local.assign(membership, RULES, None, 0);
-    assert!(local.prepare_close().is_some());
+    drop(follower(directory.path()));
+    let (mut log, _) = Log::open(&directory.path().join("log"), Default::default()).unwrap();
+    let builder = Builder::new(Offset(3)).leader_epoch(Epoch(3));
+    let mut builder = builder.producer(8, 0, 0).transactional();
+    builder.push(0, None, Some(b"v"));
+    log.append(&[builder.build().unwrap()]).unwrap();
+    log.close().unwrap();
+    for _start in 0..2 {
+        let local = follower(directory.path());
+        assert_eq!(local.damaged_at(), [Offset(1)]);
+        assert!(local.machine.producers().has_transactions());
+        local.prepare_close().unwrap().put(false);
+        local.close().unwrap();
+    }
+}
+
+#[test]
+fn a_repaired_batch_is_counted_after_a_crash_at_any_step() {
+    for is_written_down in [false, true] {
+        let directory = tempfile::tempdir().unwrap();
+        write_damaged_log(directory.path());
+        let mut local = follower(directory.path());
+        let hole = local.log().hole_at(Offset(1)).unwrap().unwrap();
+        if is_written_down {
+            local.patch(&hole, &batch(1).bytes).unwrap();
+        } else {
+            local.log.patch(&hole, &batch(1).bytes).unwrap();
+        }
+        drop(local);
+
+        let mut local = follower(directory.path());
+        local.assign(led_by(2, 4), RULES, None, 0);
+        assert_eq!(local.damaged_at(), []);
+        assert!(!directory.path().join("log/producers-skipped").exists());
+        let retry = local.admit(batch(1), Ack::Leader, 0, i64::MAX, 0);
+        assert!(matches!(retry, Admission::Duplicate(_)), "{retry:?}");
+    }
 }
 
 #[test]
@@ -74,7 +106,6 @@ fn the_retry_of_a_damaged_batch_waits_for_the_repair_and_is_then_recognised() {
     assert_eq!(local.damaged_at(), [Offset(1)]);
     let hole = local.log().hole_at(Offset(1));
     local.set_repairing(true);
-    assert!(local.prepare_close().is_none());
     let early = local.admit(batch(1), Ack::Leader, 0, i64::MAX, 0);
     assert_eq!(early, Admission::Refused(Refusal::NotLeader));
 
