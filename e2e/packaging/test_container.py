@@ -197,6 +197,9 @@ def test_kafka_topics_obeys_or_refuses_a_login_and_a_check_needs_none(start: Sta
     check = container.execute(*tool, "--list")
     assert (check.returncode, check.stdout) == (0, "orders\n")
     assert container.execute("kafka-broker-api-versions", *tool[1:]).returncode == 0
+    for check_tool in [*tool, "--list"], ["kafka-broker-api-versions", *tool[1:]]:
+        refused = container.execute(*check_tool, "--command-config", "/files/wrong")
+        assert (refused.returncode, refused.stdout) == (1, "") and "login" in refused.stderr, refused
 
 
 @pytest.mark.parametrize(

@@ -81,6 +81,16 @@ struct Target {
     _zookeeper: Option<String>,
 }
 
+/// The broker has answered, and does not accept the login. Kafka's tools fail then, also as a health check.
+#[derive(Debug)]
+struct RefusedLogin(String);
+
+impl std::fmt::Display for RefusedLogin {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(&self.0)
+    }
+}
+
 /// A broker that has answered.
 struct Session {
     connection: Connection,
@@ -156,7 +166,7 @@ impl Target {
         let patience = if is_ready() { CHECK_PATIENCE } else { PATIENCE };
         match self.open_or_yield(patience, 1, is_ready).await {
             Ok(session) => Ok(Some(session)),
-            Err(error) if is_ready() => {
+            Err(error) if !error.is::<RefusedLogin>() && is_ready() => {
                 output::note(&format!(
                     "{error:#}. This container's broker answers instead."
                 ));
@@ -197,6 +207,9 @@ impl Target {
                     Ok(Err(Error::Lost { .. })) => anyhow!(
                         "{address} closes the connection; if it needs TLS or a login, add --command-config"
                     ),
+                    Ok(Err(error @ Error::Login { .. })) => {
+                        bail!(RefusedLogin(login::reworded(&error.to_string())))
+                    }
                     Ok(Err(error)) => bail!("{}", login::reworded(&error.to_string())),
                     Err(_) => anyhow!("{address} does not answer"),
                 };
