@@ -52,6 +52,7 @@ pub(crate) struct Client {
     /// A short one makes the client repeat requests that the broker still works on.
     pub(crate) timeout: Duration,
     pub(crate) port: u16,
+    pub(crate) compressed_batches_read: usize,
     name: Str,
     codec: Option<codec::Codec>,
     connections: BTreeMap<i32, Stream>,
@@ -65,6 +66,7 @@ impl Client {
             cluster: Rc::clone(cluster),
             timeout: Duration::from_secs(*random::pick(&[2, 5, 30])),
             port: KAFKA_PORT,
+            compressed_batches_read: 0,
             name: name.into(),
             codec: codec::Codec::draw(),
             connections: BTreeMap::new(),

@@ -212,9 +212,8 @@ pub(super) async fn read_each_replica(world: &World, history: &RefCell<History>)
     let replicas = topic::replicas(&world.cluster, &partition).await;
     for &broker in &replicas {
         topic::make_leader(&world.cluster, &partition, &replicas, broker).await;
-        let (offsets, records) = Client::new(&world.cluster, "reader")
-            .read_all(&partition, Uncommitted)
-            .await;
+        let mut reader = Client::new(&world.cluster, "reader");
+        let (offsets, records) = reader.read_all(&partition, Uncommitted).await;
         let mut history = history.borrow_mut();
         history.learn_read(offsets.start, &records, broker);
         let known_end = history.known_end();
@@ -226,12 +225,13 @@ pub(super) async fn read_each_replica(world: &World, history: &RefCell<History>)
         );
         if offsets.start > 0 {
             check::count("records: deleted by retention");
-            // A batch and its codec add less than this to each value.
-            let kept_bytes_max: usize = records
+            // A batch adds at most 80 bytes to each value, and a codec at most 20 to each batch.
+            let plain_bytes_max: usize = records
                 .iter()
                 .flat_map(|record| &record.value)
-                .map(|value| value.len() + 100)
+                .map(|value| value.len() + 80)
                 .sum();
+            let kept_bytes_max = plain_bytes_max + 20 * reader.compressed_batches_read;
             ensure!(
                 history.has_retention && kept_bytes_max >= RETENTION_BYTES,
                 "retention deletes only what is due",

@@ -95,7 +95,13 @@ impl Client {
             Error::of(data.error_code).map(|()| data)
         });
         let data = data.inspect_err(|_| self.forget_leader(partition))?;
-        let (records, next) = visible(partition, data, offset, isolation);
+        let (records, next) = visible(
+            partition,
+            data,
+            offset,
+            isolation,
+            &mut self.compressed_batches_read,
+        );
         Ok(Fetched {
             records,
             next,
@@ -177,6 +183,7 @@ fn visible(
     data: fetch::PartitionData,
     from: i64,
     isolation: Isolation,
+    compressed: &mut usize,
 ) -> (Vec<Record>, i64) {
     let mut aborted = data.aborted_transactions.unwrap_or_default();
     let (mut records, mut next, mut aborting) = (Vec::new(), from, BTreeSet::new());
@@ -185,6 +192,7 @@ fn visible(
         data.records
             .map(|records| records.into_bytes())
             .unwrap_or_default(),
+        compressed,
     ) {
         let header = batch.header;
         next = next.max(header.next_offset().0);
@@ -222,14 +230,19 @@ fn visible(
     (records, next)
 }
 
-/// An answer may end inside a batch. The results are not compressed.
-pub(crate) fn whole_batches(partition: &Partition, mut bytes: Bytes) -> Vec<Batch> {
+/// An answer may end inside a batch. The results are not compressed, and `compressed` counts those that were.
+pub(crate) fn whole_batches(
+    partition: &Partition,
+    mut bytes: Bytes,
+    compressed: &mut usize,
+) -> Vec<Batch> {
     let mut batches = Vec::new();
     while let Some(header) = Header::parse(&bytes)
         .ok()
         .filter(|header| header.size_bytes() <= bytes.len())
     {
         if header.compression() != 0 {
+            *compressed += 1;
             count_compressed(partition, &header);
         }
         match Batch::parse(&bytes.split_to(header.size_bytes()))

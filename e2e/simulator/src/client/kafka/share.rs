@@ -246,7 +246,7 @@ pub(crate) async fn configure(cluster: &Rc<Cluster>, group: &str, configs: &[(&s
 fn deliveries(partition: &Partition, data: share_fetch::PartitionData) -> Vec<Delivery> {
     let bytes = data.records.into_bytes();
     let mut records = BTreeMap::new();
-    for batch in whole_batches(partition, bytes) {
+    for batch in whole_batches(partition, bytes, &mut 0) {
         records.extend(
             batch
                 .records()
