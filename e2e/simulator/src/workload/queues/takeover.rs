@@ -66,14 +66,15 @@ async fn isolate_for_a_while(cluster: &Cluster, broker: &Broker) {
 }
 
 async fn await_delivery(cluster: &Cluster, held: &Bytes) {
-    while poll(Connection::open(cluster).await, held).await.is_err() {
+    while poll(cluster, held).await.is_err() {
         back_off().await;
     }
     check::count("queues: message of an absent broker's consumer");
 }
 
 /// Each confirm shows that the queue commits.
-async fn poll(mut connection: Connection, held: &Bytes) -> Result<(), Error> {
+async fn poll(cluster: &Cluster, held: &Bytes) -> Result<(), Error> {
+    let mut connection = Connection::open(cluster).await;
     connection.timeout = CONFIRM_WAIT;
     connection.begin_publishing(QUEUE).await?;
     let began = time::now();
@@ -85,8 +86,10 @@ async fn poll(mut connection: Connection, held: &Bytes) -> Result<(), Error> {
             }
             connection.ack(delivery.tag);
         }
+        // The election after a kill can be faster than `CONFIRM_WAIT`.
+        let ends = (cluster.brokers.iter()).filter_map(|broker| broker.ended_at.get());
         ensure!(
-            time::now() < began + PATIENCE,
+            time::now() < ends.fold(began, Duration::max) + PATIENCE,
             "a queue takes its messages back from a dead broker's consumers",
             "{QUEUE} has confirmed {tag} publishes on broker {}",
             connection.broker
