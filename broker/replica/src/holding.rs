@@ -207,7 +207,8 @@ impl Holding {
         if held.waiting.is_empty() && held.hidden_upto <= start && !held.is_lost {
             held.waiting.remove_retired();
             manifest::remove(directory);
-            self.held = None;
+            // The time of the next look goes too. It would stay due, and keep the driver's thread busy.
+            *self = Self::default();
             return;
         }
         held.note_down(directory);

@@ -419,6 +419,17 @@ fn records_come_in_the_order_of_their_times_with_the_place_where_they_waited() {
 }
 
 #[test]
+fn a_log_whose_delayed_records_are_all_gone_has_no_timer() {
+    let directory = tempfile::tempdir().unwrap();
+    let mut holding = Holding::default();
+    holding.begin(directory.path(), Offset(0)).unwrap();
+    // A full disk postpones each look, also if nothing waits.
+    holding.wake_ms = Some(1_000);
+    holding.store(directory.path(), Offset(0));
+    assert_eq!((holding.is_on(), holding.next_look()), (false, None));
+}
+
+#[test]
 fn what_was_written_down_and_is_not_whole_is_found_from_the_log() {
     let mut pair = Pair::new(3);
     pair.agree(0, vec![id(0)]);
