@@ -112,7 +112,7 @@ impl Process {
         self.reap();
     }
 
-    /// False if the process has ended without [`Self::kill`] and [`Self::terminate`].
+    /// False if the process has ended by itself.
     pub fn is_told_to_end(&self) -> bool {
         self.is_told_to_end.get()
     }
@@ -177,6 +177,8 @@ impl Process {
     fn receive(&self) -> Option<seccomp::Call> {
         let call = self.supervisor.receive().unwrap_or_else(|error| {
             trace::note(Rc::clone(&self.host.name), format_args!("{SPINS}: {error}"));
+            // The spin is the broken rule, and not the kill that follows.
+            self.is_told_to_end.set(true);
             None
         });
         if call.is_none() {
