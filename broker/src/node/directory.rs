@@ -78,14 +78,14 @@ pub(super) fn open(config: &Config, data_dir: &Arc<DataDir>) -> anyhow::Result<O
 
 /// Tries each configured broker once. Two restored brokers would otherwise elect each other before they meet the third.
 pub(super) async fn await_vetting(config: &Config, mesh: &Mesh, witness: &Witness) {
-    if witness.is_new() {
-        return;
-    }
+    // A broker with a damaged snapshot needs the voters before its metadata group starts, also if it has lost its history.
     for broker in config.voters.iter().chain(&config.brokers) {
         let (host, port) = (broker.host.clone(), broker.port);
         mesh.reach(broker.id, Address { host, port });
     }
-    let _silent = timeout(VETTING_TIMEOUT, mesh.await_attempts()).await;
+    if !witness.is_new() {
+        let _silent = timeout(VETTING_TIMEOUT, mesh.await_attempts()).await;
+    }
 }
 
 #[cfg(test)]

@@ -109,6 +109,20 @@ async fn a_broker_starts_on_any_damaged_raft_file_and_copies_the_group_again() {
 }
 
 #[tokio::test]
+async fn a_broker_with_a_damaged_history_and_a_damaged_snapshot_copies_the_metadata() {
+    let mut scene = with_snapshots(3).await;
+    let dir = scene.cluster.data_dir(0);
+    scene.kill(&[0]);
+    flip(&dir.join("history"));
+    flip(&dir.join("raft/snapshots/0.snapshot"));
+    scene.start_brokers(&[0]);
+    scene.await_health().await;
+    // Broker 0 is needed for the majority now.
+    scene.kill(&[1]);
+    scene.assert_whole().await;
+}
+
+#[tokio::test]
 async fn the_only_copy_of_a_shard_is_discarded_only_by_force() {
     let mut scene = with_snapshots(1).await;
     let snapshot = scene.cluster.data_dir(0).join("raft/snapshots/1.snapshot");
