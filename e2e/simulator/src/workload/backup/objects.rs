@@ -31,7 +31,7 @@ impl Backup<'_> {
         let Some(problem) = ended.into_iter().find_map(Result::err) else {
             return Some(copies);
         };
-        match self.store.is_loss_named_in(&problem) {
+        match self.is_loss_named_in(&problem) {
             true => check::excuse(&EARLIER_DAMAGE),
             false => check::fail(RULE, problem),
         }
@@ -71,7 +71,7 @@ impl Backup<'_> {
                     Ok(_) if self.may_fail_once() => number += 1,
                     Ok(_) => return None,
                     Err(Error::Status(404, text)) if text.contains(&lacks_object) => break,
-                    Err(Error::Status(400, text)) if self.store.is_loss_named_in(&text) => {
+                    Err(Error::Status(400, text)) if self.is_loss_named_in(&text) => {
                         last = text;
                         return None;
                     }
@@ -98,6 +98,15 @@ impl Backup<'_> {
             }
             back_off().await;
         }
+    }
+
+    /// Whether the text names a destroyed object, or a timeline whose points are all destroyed.
+    fn is_loss_named_in(&self, text: &str) -> bool {
+        let timeline = (text.split_once("has no timeline "))
+            .and_then(|(_, rest)| rest.split_once(':'))
+            .map(|(id, _)| format!("{id}/points/"));
+        self.store.is_loss_named_in(text)
+            || timeline.is_some_and(|points| self.store.has_lost_all(&points))
     }
 
     /// A job fails if it cannot read an object or write a disk.
