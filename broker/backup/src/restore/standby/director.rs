@@ -86,7 +86,7 @@ impl Director<'_> {
                 let new = || (purpose.0, Lookout::new(self.store.clone(), standby, own));
                 let (_, lookout) = lookout.get_or_insert_with(new);
                 self.looks.lock().began = Some(Instant::now());
-                let seen = lookout.look(last != Some(purpose)).await;
+                let seen = Box::pin(lookout.look(last != Some(purpose))).await;
                 last = seen.is_ok().then_some(purpose);
                 *self.looks.lock() = Looks {
                     last: Some((purpose, seen)),

@@ -171,6 +171,21 @@ impl Lookout {
 
     /// A `thorough` look also lists the store.
     pub(super) async fn look(&mut self, is_thorough: bool) -> Result<Source, Trouble> {
+        let seen = self.advance(is_thorough).await;
+        if !is_thorough || !matches!(seen, Err(Trouble::Damage(_))) {
+            return seen;
+        }
+        // The primary may have left the damaged timeline, and then never mends it.
+        let damaged = self.store.timeline(self.timeline).overview().await?;
+        let unread = damaged.map(|overview| overview.summary);
+        let Some(successor) = self.successor(unread.as_ref()).await? else {
+            return seen;
+        };
+        self.switch_to(&successor.summary).await?;
+        self.advance(false).await
+    }
+
+    async fn advance(&mut self, is_thorough: bool) -> Result<Source, Trouble> {
         let (timeline, mut number) = (self.store.timeline(self.timeline), self.known);
         while number < self.known + PROBES_MAX && timeline.find(number + 1).await?.is_some() {
             number += 1;
@@ -185,11 +200,8 @@ impl Lookout {
         }
         if number > self.known {
             self.read(number).await?;
-        } else if is_due && let Some(successor) = self.successor().await? {
-            let id = successor.summary.timeline;
-            tracing::info!(timeline = %id, "the primary has begun another timeline");
-            (self.timeline, self.known, self.newest) = (id, 0, None);
-            self.read(successor.summary.point.number).await?;
+        } else if is_due && let Some(successor) = self.successor(None).await? {
+            self.switch_to(&successor.summary).await?;
             has_points = true;
         }
         if has_points && (is_due || !is_idle) {
@@ -202,6 +214,13 @@ impl Lookout {
                 self.timeline
             ))
         })
+    }
+
+    async fn switch_to(&mut self, successor: &Summary) -> Result<(), Trouble> {
+        let id = successor.timeline;
+        tracing::info!(timeline = %id, "the primary has begun another timeline");
+        (self.timeline, self.known, self.newest) = (id, 0, None);
+        self.read(successor.point.number).await
     }
 
     async fn read(&mut self, number: u64) -> Result<(), Trouble> {
@@ -217,7 +236,7 @@ impl Lookout {
     }
 
     /// A timeline of the same cluster that began after this one's newest point. One that overlaps is from a copy of the primary.
-    async fn successor(&mut self) -> Result<Option<Overview>, Trouble> {
+    async fn successor(&mut self, unread: Option<&Summary>) -> Result<Option<Overview>, Trouble> {
         let ended_ms = self.newest.as_ref().map(|newest| newest.point.time_ms);
         for id in self.store.timelines().await? {
             if id == self.timeline || self.dismissed.contains(&id) {
@@ -226,9 +245,7 @@ impl Lookout {
             let Some(overview) = self.store.timeline(id).overview().await? else {
                 continue;
             };
-            let succeeds =
-                |newest: &Source| overview.succeeds(&newest.cluster_id, newest.point.time_ms);
-            if self.newest.as_ref().is_none_or(succeeds) {
+            if may_continue(&overview, self.newest.as_ref(), unread) {
                 let Some(image) = newest_image(&self.store, &overview).await? else {
                     continue;
                 };
@@ -243,6 +260,12 @@ impl Lookout {
         }
         Ok(None)
     }
+}
+
+/// `unread` is the last point of a damaged timeline. It cannot be restored, but shows how long the primary wrote there.
+fn may_continue(candidate: &Overview, newest: Option<&Source>, unread: Option<&Summary>) -> bool {
+    newest.is_none_or(|newest| candidate.succeeds(&newest.cluster_id, newest.point.time_ms))
+        && unread.is_none_or(|last| candidate.succeeds(&last.cluster_id, last.point.time_ms))
 }
 
 #[cfg(test)]
@@ -284,6 +307,29 @@ mod tests {
             let all = [earlier, ("a", 5, 9)].map(overview);
             let chosen = only_primary("s3://a", &all).ok().flatten();
             assert_eq!(chosen, all.last().filter(|_| is_chosen), "{earlier:?}");
+        }
+    }
+
+    #[test]
+    fn a_damaged_timeline_is_left_only_for_one_that_began_after_its_last_point() {
+        let unread = overview(("a", 0, 6)).summary;
+        let newest = Source {
+            timeline: unread.timeline,
+            point: overview(("a", 0, 2)).summary.point,
+            cluster_id: "a".to_owned(),
+            behind: 0,
+            first_behind: Vec::new(),
+        };
+        for (candidate, newest, unread, expected) in [
+            (("a", 7, 9), Some(&newest), Some(&unread), true),
+            (("a", 4, 9), Some(&newest), Some(&unread), false),
+            (("b", 7, 9), Some(&newest), Some(&unread), false),
+            (("a", 0, 1), None, Some(&unread), false),
+            (("a", 4, 9), Some(&newest), None, true),
+            (("a", 1, 9), Some(&newest), None, false),
+        ] {
+            let continues = may_continue(&overview(candidate), newest, unread);
+            assert_eq!(continues, expected, "{candidate:?} {unread:?}");
         }
     }
 }
