@@ -790,7 +790,7 @@ Backup:
     "True":
       Taken: The point is kept.
       Expired: "`spec.keep` has passed. The resource can be deleted."
-      EarlierTimeline: The point is in an earlier timeline, from which the cluster deletes nothing.
+      EarlierTimeline: The point is in an earlier timeline, which the cluster neither deletes nor checks. `millrace backup verify` checks it.
     Reconciling:
       AwaitingPoint:
         - The backup waits for the next whole point.

@@ -59,7 +59,7 @@ fn earlier(point: &str) -> Summary {
     Summary::Ready {
         reason: "EarlierTimeline",
         message: format!(
-            "{point} is in an earlier timeline, from which the cluster deletes nothing"
+            "{point} is in an earlier timeline, which the cluster neither deletes nor checks; `millrace backup verify` checks it"
         ),
     }
 }

@@ -80,7 +80,7 @@ impl Groups {
     }
 }
 
-/// The other voters may know a newer membership than the caller.
+/// The other voters may know a newer membership than the caller, and the addresses of its voters.
 async fn has_other_copies(durable: &Durable, id: GroupId, mut voters: Vec<BrokerId>) -> bool {
     let mesh = &durable.mesh;
     for voter in voters.clone() {
@@ -88,7 +88,13 @@ async fn has_other_copies(durable: &Durable, id: GroupId, mut voters: Vec<Broker
             && let Some(told) = membership::ask(mesh, id, voter).await
             && !told.voters.is_empty()
         {
-            voters = told.voters.iter().map(|(id, _)| *id).collect();
+            voters.clear();
+            for (voter, address) in told.voters {
+                voters.push(voter);
+                if let Some(address) = address {
+                    mesh.reach(voter, address);
+                }
+            }
             break;
         }
     }

@@ -236,27 +236,43 @@ impl Lookout {
     }
 
     /// A timeline of the same cluster that began after this one's newest point. One that overlaps is from a copy of the primary.
+    /// A damaged timeline is reported only if no other one fits.
     async fn successor(&mut self, unread: Option<&Summary>) -> Result<Option<Overview>, Trouble> {
-        let ended_ms = self.newest.as_ref().map(|newest| newest.point.time_ms);
+        let mut outcome = Ok(None);
         for id in self.store.timelines().await? {
             if id == self.timeline || self.dismissed.contains(&id) {
                 continue;
             }
-            let Some(overview) = self.store.timeline(id).overview().await? else {
-                continue;
+            match self.examine(id, unread).await {
+                Ok(None) => {}
+                Err(damage @ Trouble::Damage(_)) => outcome = Err(damage),
+                found => return found,
+            }
+        }
+        outcome
+    }
+
+    /// The timeline, if it is a successor. One that can never be is dismissed.
+    async fn examine(
+        &mut self,
+        id: Uuid,
+        unread: Option<&Summary>,
+    ) -> Result<Option<Overview>, Trouble> {
+        let Some(overview) = self.store.timeline(id).overview().await? else {
+            return Ok(None);
+        };
+        if may_continue(&overview, self.newest.as_ref(), unread) {
+            let Some(image) = newest_image(&self.store, &overview).await? else {
+                return Ok(None);
             };
-            if may_continue(&overview, self.newest.as_ref(), unread) {
-                let Some(image) = newest_image(&self.store, &overview).await? else {
-                    continue;
-                };
-                if image.origin.map(|origin| origin.incarnation) == self.origin {
-                    return Ok(Some(overview));
-                }
+            if image.origin.map(|origin| origin.incarnation) == self.origin {
+                return Ok(Some(overview));
             }
-            self.dismissed.insert(id);
-            if ended_ms.is_some_and(|ended_ms| ended_ms < overview.began_ms()) {
-                self.stranger = Some(overview.summary);
-            }
+        }
+        self.dismissed.insert(id);
+        let ended_ms = self.newest.as_ref().map(|newest| newest.point.time_ms);
+        if ended_ms.is_some_and(|ended_ms| ended_ms < overview.began_ms()) {
+            self.stranger = Some(overview.summary);
         }
         Ok(None)
     }
