@@ -407,3 +407,39 @@ async fn a_leader_that_has_forgotten_that_it_leads_and_cannot_be_elected_is_repl
         mesh.close();
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_damaged_member_reaches_a_voter_that_only_another_voter_knows() {
+    let dir = tempfile::tempdir().expect("directory");
+    let brokers = three(dir.path()).await;
+    let (id, [known, unknown, damaged]) = (GroupId(1), THREE);
+    let formed = async {
+        for (_, _, group) in &brokers {
+            let (mut applied, mut has_log) = (group.applied(), group.has_log());
+            applied.wait_for(|index| *index > 0).await.expect("runs");
+            has_log.wait_for(|has_log| *has_log).await.expect("runs");
+        }
+    };
+    let in_time = timeout(Duration::from_secs(20), formed).await;
+    in_time.expect("each voter has the log");
+
+    let [.., (mesh, groups, _)] = &brokers;
+    groups.stop_group(id).await;
+    let address = mesh.address(unknown).expect("a peer");
+    mesh.set_peers([(known, mesh.address(known).expect("a peer"))].into());
+    assert_eq!(mesh.address(unknown), None);
+    let log_is_empty = || groups.log(id).expect("durable").lock().last().is_none();
+    assert!(!log_is_empty());
+
+    // The known voter alone is no majority of the three that it names.
+    let voters = || vec![known, damaged];
+    let discarding = groups.discard_damaged(id, &voters, None);
+    let in_time = timeout(Duration::from_secs(20), discarding).await;
+    in_time.expect("both other voters count").expect("erased");
+    assert_eq!(mesh.address(unknown), Some(address));
+    assert!(log_is_empty());
+    for (mesh, groups, _) in &brokers {
+        groups.close().await;
+        mesh.close();
+    }
+}

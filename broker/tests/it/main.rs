@@ -23,6 +23,7 @@ mod registry;
 mod security;
 mod shards;
 mod shortage;
+mod standby;
 mod stranded;
 mod streams;
 mod topology;

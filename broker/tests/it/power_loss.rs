@@ -2,7 +2,7 @@
 //!
 //! One broker runs without a fault, and a [`Recorder`] notes what each loss would leave. Then a broker starts on each outcome.
 
-mod primary;
+pub(crate) mod primary;
 
 use std::cell::RefCell;
 use std::panic::AssertUnwindSafe;
@@ -96,7 +96,7 @@ async fn start_after_each(
     join_all((0..STARTS_AT_ONCE).map(|_| work(stopped_broker(settings)))).await;
 }
 
-async fn await_applied(standby: &Cluster, point: u64) {
+pub(crate) async fn await_applied(standby: &Cluster, point: u64) {
     let applied = standby.sees(0, |image| {
         let step = image
             .restore
@@ -108,17 +108,17 @@ async fn await_applied(standby: &Cluster, point: u64) {
     applied.await;
 }
 
-async fn fail_over(standby: &Cluster) {
+pub(crate) async fn fail_over(standby: &Cluster) {
     let admin = admin(standby);
     until("a fail-over", async || admin.fail_over_standby().await.ok()).await;
 }
 
-fn admin(cluster: &Cluster) -> Admin {
+pub(crate) fn admin(cluster: &Cluster) -> Admin {
     Admin::new([cluster.admin(0)]).unwrap()
 }
 
 /// The recorder keeps the write-ahead log of each loss, so its files are small.
-fn stopped_broker(settings: &[&str]) -> Cluster {
+pub(crate) fn stopped_broker(settings: &[&str]) -> Cluster {
     let settings = [settings, &["millrace.wal.file.bytes=1048576"]].concat();
     Cluster::stopped(memory_directory(), 1, &settings)
 }

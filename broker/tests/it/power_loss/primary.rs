@@ -11,6 +11,7 @@ use machine::metadata::image::Listener;
 use serde_json::{Value, from_value, json};
 use tempfile::TempDir;
 use tokio::time::timeout;
+use uuid::Uuid;
 
 use super::{admin, memory_directory, stopped_broker};
 use crate::amqp_client::Client;
@@ -18,14 +19,14 @@ use crate::cluster::{Cluster, LONG};
 use crate::disasters::until;
 
 /// The bodies in each topic and queue.
-pub(super) type Contents = BTreeMap<String, Vec<String>>;
+pub(crate) type Contents = BTreeMap<String, Vec<String>>;
 
-pub(super) struct Point {
-    pub(super) number: u64,
-    pub(super) contents: Contents,
+pub(crate) struct Point {
+    pub(crate) number: u64,
+    pub(crate) contents: Contents,
 }
 
-pub(super) struct Primary {
+pub(crate) struct Primary {
     cluster: Cluster,
     admin: Admin,
     store: TempDir,
@@ -33,7 +34,7 @@ pub(super) struct Primary {
 
 impl Primary {
     /// After its start it takes a point only on request.
-    pub(super) async fn start() -> Self {
+    pub(crate) async fn start() -> Self {
         let store = memory_directory();
         let mut cluster = stopped_broker(&[
             &format!(
@@ -54,18 +55,35 @@ impl Primary {
         }
     }
 
-    pub(super) fn store_url(&self) -> String {
+    pub(crate) fn store_url(&self) -> String {
         format!("file://{}", self.store.path().display())
     }
 
     /// Stops the broker, and empties the store.
-    pub(super) async fn lose_store(mut self) {
+    pub(crate) async fn lose_store(mut self) {
         self.cluster.stop_broker(0).await;
         fs::remove_dir_all(self.store.path()).unwrap();
     }
 
+    /// Stops the broker, and returns the store.
+    pub(crate) async fn stop(mut self) -> TempDir {
+        self.cluster.stop_broker(0).await;
+        self.store
+    }
+
+    pub(crate) fn timeline(&self) -> Uuid {
+        let image = self.cluster.metadata(0).image();
+        image.archive.timeline.as_ref().unwrap().id
+    }
+
+    /// Returns the number of a whole point in the new timeline.
+    pub(crate) async fn begin_timeline(&self) -> u64 {
+        self.admin.begin_timeline().await.unwrap();
+        self.name_point("continued").await
+    }
+
     /// It has no quorum queue, because the syncs of a shard would hide missing ones.
-    pub(super) async fn write_first(&self) -> Point {
+    pub(crate) async fn write_first(&self) -> Point {
         self.create_topic("grown", json!({"segment.ms": "1"})).await;
         self.produce("grown", &["g0", "g1"]).await;
         self.create_topic("deleted", json!({})).await;
@@ -76,7 +94,7 @@ impl Primary {
         self.take_point("first", expected).await
     }
 
-    pub(super) async fn write_second(&self) -> Point {
+    pub(crate) async fn write_second(&self) -> Point {
         self.produce("grown", &["g2", "g3"]).await;
         let trim = from_value(json!({"before": {"offset": 1}})).unwrap();
         self.admin.trim_topic("grown", &trim).await.unwrap();
@@ -140,18 +158,22 @@ impl Primary {
     }
 
     async fn take_point(&self, name: &str, expected: Value) -> Point {
+        Point {
+            number: self.name_point(name).await,
+            contents: from_value(expected).unwrap(),
+        }
+    }
+
+    async fn name_point(&self, name: &str) -> u64 {
         let spec = NamedBackupSpec { keep_ms: None };
         self.admin.put_named_backup(name, &spec).await.unwrap();
         let taken = async || self.admin.named_backup(name).await.unwrap().point;
-        Point {
-            number: until("the point", taken).await.number,
-            contents: from_value(expected).unwrap(),
-        }
+        until("the point", taken).await.number
     }
 }
 
 /// Waits until the broker serves, and can read all topics and queues.
-pub(super) async fn contents(cluster: &Cluster) -> Contents {
+pub(crate) async fn contents(cluster: &Cluster) -> Contents {
     cluster.all_in().await;
     let (admin, search) = (admin(cluster), MessageSearch::default());
     let mut contents = Contents::new();
