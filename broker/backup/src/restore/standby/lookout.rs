@@ -37,6 +37,8 @@ pub(super) struct Lookout {
     dismissed: BTreeSet<Uuid>,
     /// The timeline of another cluster, which began after the primary's newest point.
     stranger: Option<Summary>,
+    /// The damage of another timeline, which the last search could not judge.
+    unreadable: Option<String>,
 }
 
 /// The primary that the settings select. `own` may have written points while it was blank.
@@ -154,16 +156,20 @@ impl Lookout {
             due: Instant::now(),
             dismissed: own.into_iter().collect(),
             stranger: None,
+            unreadable: None,
         }
     }
 
     /// A likely reason for which no new point comes.
     pub(super) fn remark(&self) -> Option<String> {
-        let Summary {
+        let Some(Summary {
             timeline,
             cluster_id,
             ..
-        } = self.stranger.as_ref()?;
+        }) = &self.stranger
+        else {
+            return self.unreadable.clone();
+        };
         Some(format!(
             "another cluster, '{cluster_id}', has written timeline {timeline} to the store since the primary's last point; the standby keeps the primary's data, so fail over to serve them, or name that timeline to drop them and follow it"
         ))
@@ -231,25 +237,25 @@ impl Lookout {
             let newest = follower::catalog(&self.store, Some(last), (self.timeline, newest.number));
             self.newest = Some(contents::source(&*newest.await?, |_| true));
         }
-        (self.known, self.stranger) = (number, None);
+        (self.known, self.stranger, self.unreadable) = (number, None, None);
         Ok(())
     }
 
     /// A timeline of the same cluster that began after this one's newest point. One that overlaps is from a copy of the primary.
-    /// A damaged timeline is reported only if no other one fits.
+    /// A damaged timeline only causes a remark, because the standby's own timeline or a later one may be sound.
     async fn successor(&mut self, unread: Option<&Summary>) -> Result<Option<Overview>, Trouble> {
-        let mut outcome = Ok(None);
+        self.unreadable = None;
         for id in self.store.timelines().await? {
             if id == self.timeline || self.dismissed.contains(&id) {
                 continue;
             }
             match self.examine(id, unread).await {
                 Ok(None) => {}
-                Err(damage @ Trouble::Damage(_)) => outcome = Err(damage),
+                Err(Trouble::Damage(damage)) => self.unreadable = Some(damage),
                 found => return found,
             }
         }
-        outcome
+        Ok(None)
     }
 
     /// The timeline, if it is a successor. One that can never be is dismissed.
