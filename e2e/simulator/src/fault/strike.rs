@@ -79,6 +79,8 @@ async fn passing(cluster: &Cluster, fault: &Fault, broker: &Broker) {
             sleep(ERROR_AGE_MAX).await;
             // A replica whose sync has failed asks for this in the log.
             restart(broker, Duration::ZERO).await;
+            // A paused broker may meet the error only in that stop. The permit must last until its exit is judged.
+            sleep(Duration::from_millis(1)).await;
         }
         Kind::SlowSyncs => {
             disk.sync_delay.set(Duration::from_millis(*random::pick(&[
