@@ -59,6 +59,20 @@ fn work(job: &Job, (this, epoch): (BrokerId, i64)) -> Option<Uuid> {
     }
 }
 
+/// The reason why a broker can no longer get the replicas that were planned for it.
+fn obstacle(image: &Image, id: BrokerId) -> Option<String> {
+    let cause = if !image.brokers.contains_key(&id) {
+        "has left the cluster"
+    } else if image.cordoned.contains(&id) {
+        "is cordoned"
+    } else {
+        return None;
+    };
+    Some(format!(
+        "broker {id} was to get replicas, and {cause}; start another restore"
+    ))
+}
+
 /// The next step of a job, for the controller in the life `own`.
 fn next_step(image: &Image, job: &Job, reports: &Reports, own: (BrokerId, i64)) -> Option<Step> {
     let is_alive = |filling: &Filling| {
@@ -68,10 +82,7 @@ fn next_step(image: &Image, job: &Job, reports: &Reports, own: (BrokerId, i64)) 
     match &job.state {
         State::LayingOut(topic) => {
             let mut placed = topic.replicas.iter().flatten();
-            if let Some(id) = placed.find(|id| !image.brokers.contains_key(*id)) {
-                let reason = format!(
-                    "broker {id} was to get replicas, and has left the cluster; start another restore"
-                );
+            if let Some(reason) = placed.find_map(|id| obstacle(image, *id)) {
                 return Some(Step::Fail { reason });
             }
             let lives = report::all_done(reports, topic.id.0, brokers(topic))?;
@@ -397,12 +408,15 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn a_job_waits_for_a_broker_that_is_down_and_fails_without_one_that_has_left() {
+    fn a_job_waits_for_a_broker_that_is_down_and_fails_for_one_that_has_left_or_is_cordoned() {
         let (mut image, id) = (Image::genesis(), BrokerId(3));
         let step = |image: &Image| next_step(image, &job_on(id), &Reports::new(), (BrokerId(0), 1));
         assert!(matches!(step(&image), Some(Step::Fail { reason }) if reason.contains("broker 3")));
         image.brokers.insert(id, broker(id, true));
         assert_eq!(step(&image), None);
+        image.cordoned.insert(id);
+        let reason = "broker 3 was to get replicas, and is cordoned; start another restore".into();
+        assert_eq!(step(&image), Some(Step::Fail { reason }));
     }
 
     fn broker(id: BrokerId, fenced: bool) -> Arc<Broker> {

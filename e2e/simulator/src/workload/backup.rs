@@ -58,7 +58,7 @@ pub(super) const WORKLOAD: Workload = Workload {
         "backup: verified",
         "store: deleted Backup",
     ],
-    excuses: &[NOT_WHOLE, EARLIER_DAMAGE, UNREAD_DAMAGE],
+    excuses: &[NOT_WHOLE, EARLIER_DAMAGE, UNREAD_DAMAGE, CORDONED_TARGET],
     run: |world| Box::pin(run(world)),
 };
 
@@ -66,6 +66,11 @@ const NOT_WHOLE: Excuse = Excuse {
     name: "a point has a log as of an earlier time",
     page: "backup.md",
     words: "points go on with that log as of its last upload, and the promise does not hold between it and the others",
+};
+const CORDONED_TARGET: Excuse = Excuse {
+    name: "the restore of a topic was to use a broker that is cordoned",
+    page: "restore.md",
+    words: "The restore fails if the broker is cordoned or removed",
 };
 const EARLIER_DAMAGE: Excuse = Excuse {
     name: "a point needs an object that a fault has destroyed",

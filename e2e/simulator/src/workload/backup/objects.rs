@@ -4,11 +4,12 @@ use futures::future::join_all;
 use serde_json::{Value, json};
 use simulated_os::{random, time, trace};
 
-use super::{Backup, EARLIER_DAMAGE};
+use super::{Backup, CORDONED_TARGET, EARLIER_DAMAGE};
 use crate::check;
 use crate::client::admin::{self, Error};
 use crate::client::back_off;
 use crate::fault::Kind;
+use crate::workload::administration::may_cordon;
 use crate::workload::{interruption, patience};
 
 const SUFFIX: &str = "-restored";
@@ -68,6 +69,10 @@ impl Backup<'_> {
                 let path = format!("/v1/restores/{name}-{number}");
                 match admin::try_once(&self.world.cluster, "PUT", &path, &spec).await {
                     Ok(_) if self.await_job(&path, &mut last).await["state"] == "done" => break,
+                    Ok(_) if self.is_cordon_named_in(&last) => {
+                        check::excuse(&CORDONED_TARGET);
+                        number += 1;
+                    }
                     Ok(_) if self.may_fail_once() => number += 1,
                     Ok(_) => return None,
                     Err(Error::Status(404, text)) if text.contains(&lacks_object) => break,
@@ -107,6 +112,10 @@ impl Backup<'_> {
             .map(|(id, _)| format!("{id}/points/"));
         self.store.is_loss_named_in(text)
             || timeline.is_some_and(|points| self.store.has_lost_all(&points))
+    }
+
+    fn is_cordon_named_in(&self, text: &str) -> bool {
+        may_cordon(&self.world.scenario) && text.contains(" is cordoned")
     }
 
     /// A job fails if it cannot read an object or write a disk.
