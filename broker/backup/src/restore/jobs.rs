@@ -59,20 +59,6 @@ fn work(job: &Job, (this, epoch): (BrokerId, i64)) -> Option<Uuid> {
     }
 }
 
-/// The reason why a broker can no longer get the replicas that were planned for it.
-fn obstacle(image: &Image, id: BrokerId) -> Option<String> {
-    let cause = if !image.brokers.contains_key(&id) {
-        "has left the cluster"
-    } else if image.cordoned.contains(&id) {
-        "is cordoned"
-    } else {
-        return None;
-    };
-    Some(format!(
-        "broker {id} was to get replicas, and {cause}; start another restore"
-    ))
-}
-
 /// The next step of a job, for the controller in the life `own`.
 fn next_step(image: &Image, job: &Job, reports: &Reports, own: (BrokerId, i64)) -> Option<Step> {
     let is_alive = |filling: &Filling| {
@@ -82,10 +68,20 @@ fn next_step(image: &Image, job: &Job, reports: &Reports, own: (BrokerId, i64)) 
     match &job.state {
         State::LayingOut(topic) => {
             let mut placed = topic.replicas.iter().flatten();
-            if let Some(reason) = placed.find_map(|id| obstacle(image, *id)) {
+            if let Some(id) = placed.find(|id| !image.brokers.contains_key(*id)) {
+                let reason = format!(
+                    "broker {id} was to get replicas, and has left the cluster; start another restore"
+                );
                 return Some(Step::Fail { reason });
             }
             let lives = report::all_done(reports, topic.id.0, brokers(topic))?;
+            // A cordon that ends before the copy does no harm.
+            if let Some((id, _)) = lives.iter().find(|(id, _)| image.cordoned.contains(id)) {
+                let reason = format!(
+                    "broker {id} was to get replicas, and is cordoned; start another restore"
+                );
+                return Some(Step::Fail { reason });
+            }
             let are_active = lives.iter().all(|(id, _)| image.is_active(*id));
             let work = reports.values().filter_map(|of| of.work.get(&topic.id.0));
             let stored: Vec<Stored> = work.flat_map(|of| of.stored.iter().copied()).collect();
@@ -408,15 +404,34 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn a_job_waits_for_a_broker_that_is_down_and_fails_for_one_that_has_left_or_is_cordoned() {
+    fn a_job_waits_for_a_broker_that_is_down_and_fails_without_one_that_has_left() {
         let (mut image, id) = (Image::genesis(), BrokerId(3));
         let step = |image: &Image| next_step(image, &job_on(id), &Reports::new(), (BrokerId(0), 1));
         assert!(matches!(step(&image), Some(Step::Fail { reason }) if reason.contains("broker 3")));
         image.brokers.insert(id, broker(id, true));
         assert_eq!(step(&image), None);
+    }
+
+    #[test]
+    fn a_cordon_fails_a_job_only_if_it_lasts_until_the_copy_has_ended() {
+        let (mut image, id) = (Image::genesis(), BrokerId(3));
+        image.brokers.insert(id, broker(id, false));
+        let step = |image: &Image, is_done| {
+            let progress = Progress {
+                is_done,
+                ..Progress::default()
+            };
+            let report = Report {
+                work: [(Uuid::from_u128(2), progress)].into(),
+                ..Report::default()
+            };
+            next_step(image, &job_on(id), &Reports::from([(id, report)]), (id, 1))
+        };
+        assert!(matches!(step(&image, true), Some(Step::Create { .. })));
         image.cordoned.insert(id);
+        assert_eq!(step(&image, false), None);
         let reason = "broker 3 was to get replicas, and is cordoned; start another restore".into();
-        assert_eq!(step(&image), Some(Step::Fail { reason }));
+        assert_eq!(step(&image, true), Some(Step::Fail { reason }));
     }
 
     fn broker(id: BrokerId, fenced: bool) -> Arc<Broker> {

@@ -70,7 +70,7 @@ const NOT_WHOLE: Excuse = Excuse {
 const CORDONED_TARGET: Excuse = Excuse {
     name: "the restore of a topic was to use a broker that is cordoned",
     page: "restore.md",
-    words: "The restore fails if the broker is cordoned or removed",
+    words: "The restore fails if the broker is removed, or is cordoned when the copy ends",
 };
 const EARLIER_DAMAGE: Excuse = Excuse {
     name: "a point needs an object that a fault has destroyed",
