@@ -1,11 +1,13 @@
 //! The budget of disk and CPU that all background work of a broker shares.
 //!
-//! Live traffic reports its latency and its bytes. [`control`] turns those reports into one rate. Each piece of
-//! background work has a [`Pacer`], which tells it how long to pause after a step.
+//! Live traffic reports its latency and its bytes. [`control`] turns those reports into one rate for the broker's own
+//! tasks, and one for consumers that are behind. Each piece of background work has a [`Pacer`], which tells it how long
+//! to pause after a step.
 //!
 //! The budget has no thread and no timer. A report or a step closes the window that is due.
 
 mod baseline;
+mod consumers;
 mod control;
 mod metrics;
 mod steps;
@@ -94,6 +96,11 @@ impl Kind {
         Self::Link,
     ];
 
+    /// Consumers have a rate of their own. The other kinds are the broker's tasks.
+    fn is_consumer(self) -> bool {
+        matches!(self, Self::CatchUp | Self::Drain)
+    }
+
     /// The value of the metrics' label `kind`.
     pub fn label(self) -> &'static str {
         match self {
@@ -159,7 +166,7 @@ impl Background {
         }
     }
 
-    /// The bytes that background work may take each second. `None` is no limit.
+    /// The bytes that background work other than consumers may take each second. `None` is no limit.
     pub fn limit(&self) -> Option<u64> {
         let mut state = self.0.state.lock();
         self.0.advance(&mut state, self.0.elapsed());
@@ -170,7 +177,7 @@ impl Background {
         self.0.state.lock().usage[kind as usize]
     }
 
-    /// Holds the budget at its lowest rate, as slow live traffic does, until it is switched off.
+    /// Holds the budget at its lowest rates, as slow live traffic does, until it is switched off.
     #[cfg(any(test, feature = "testing"))]
     pub fn pin_lowest(&self) {
         self.0.state.lock().control.pin_lowest();
@@ -238,7 +245,7 @@ impl Pacer {
         state.control.begin_slowly();
     }
 
-    /// Whether steps should stay within [`STEP_BYTES`].
+    /// Whether the steps of a task should stay within [`STEP_BYTES`].
     pub fn is_limited(&self) -> bool {
         self.background.limit().is_some()
     }

@@ -49,7 +49,7 @@ descriptions:
   millrace_logins_failed_total: Logins that were refused.
   millrace_standby_lag_seconds: The age of the newest point that a standby has applied. Only a standby reports it.
   millrace_background_bytes_total: Bytes that background work of that kind has read or written.
-  millrace_background_limit_bytes_per_second: The rate that all background work of the broker shares. It is 0 while there is no limit.
+  millrace_background_limit_bytes_per_second: The rate that the broker's background work shares, apart from consumers. It is 0 while there is no limit.
   millrace_background_paused_seconds_total: Time for which background work of that kind has paused for live traffic.
   millrace_backup_collided: 1 while a copy of this cluster writes to its timeline.
   millrace_backup_cuts_total: Times that this broker held its writes for a point.

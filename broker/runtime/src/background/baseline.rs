@@ -26,6 +26,11 @@ struct Recent {
 impl Baseline {
     /// Whether a window with this highest latency is slow. Also learns from it.
     pub(super) fn judge(&mut self, worst: Duration, is_quiet: bool) -> bool {
+        worst > self.learn(worst, is_quiet).mul_f64(TOLERANCE) + SLACK
+    }
+
+    /// Learns from a window with this highest latency, and returns the baseline.
+    pub(super) fn learn(&mut self, worst: Duration, is_quiet: bool) -> Duration {
         if is_quiet {
             self.quiet.push(worst);
         } else {
@@ -35,7 +40,7 @@ impl Baseline {
                 self.quiet = std::mem::take(&mut self.busy);
             }
         }
-        worst > self.quiet.high().mul_f64(TOLERANCE) + SLACK
+        self.quiet.high()
     }
 }
 

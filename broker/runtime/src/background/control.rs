@@ -4,11 +4,14 @@
 //! A slow window cuts the rate, and any other window raises it.
 //!
 //! At the lowest rate the latency counts as the baseline again. So a cause other than background work slows that work only briefly.
+//!
+//! That rate is for the broker's own tasks. Consumers have a [`ConsumerLimit`]. While it is set, the tasks have the lowest rate.
 
 use std::time::Duration;
 
 use super::Kind;
 use super::baseline::Baseline;
+use super::consumers::ConsumerLimit;
 
 const WINDOW: Duration = Duration::from_millis(100);
 /// Without an answer to live traffic for this long, the broker is idle.
@@ -19,7 +22,7 @@ pub(super) const RATE_MIN: f64 = (4 << 20) as f64;
 pub(super) const RATE_START: f64 = (64 << 20) as f64;
 /// The rate after [`Control::begin_slowly`].
 const RATE_SLOW_START: f64 = 2.0 * RATE_MIN;
-const CUT: f64 = 0.7;
+pub(super) const CUT: f64 = 0.7;
 /// A faster rise overshoots: the clients see a busy core before the broker does.
 const RAISE: f64 = 1.05;
 /// The time over which the rates of writes and of background work are averaged.
@@ -59,20 +62,30 @@ pub(super) struct Lowest {
     after_pause: Option<u64>,
 }
 
+/// Counts the steps of the work that shares one rate.
+#[derive(Debug, Default)]
+struct Meter {
+    /// In the open window.
+    taken_bytes: u64,
+    /// The average in bytes each second.
+    taken_rate: f64,
+    /// When the steps so far are paid for at that shared rate.
+    paid_at: Duration,
+}
+
 #[derive(Debug)]
 pub(super) struct Control {
+    /// The rate of the tasks.
     rate: f64,
     baseline: Baseline,
+    tasks: Meter,
+    consumer_limit: ConsumerLimit,
+    consumers: Meter,
     window_start: Duration,
-    /// Bytes of background work in the open window.
-    taken_bytes: u64,
-    /// Averages in bytes each second.
-    taken_rate: f64,
+    /// The average in bytes each second.
     write_rate: f64,
     /// The end of the last window with live traffic. `None` while the broker is idle.
     live_at: Option<Duration>,
-    /// When the steps so far are paid for at `rate`.
-    paid_at: Duration,
     #[cfg(any(test, feature = "testing"))]
     pinned: bool,
 }
@@ -93,17 +106,26 @@ impl Lowest {
     }
 }
 
+impl Meter {
+    /// Returns the bytes each second that are in use. `weight` is the window's part in the average.
+    fn close_window(&mut self, seconds: f64, weight: f64) -> f64 {
+        let taken = std::mem::take(&mut self.taken_bytes) as f64 / seconds;
+        self.taken_rate += (taken - self.taken_rate) * weight;
+        taken.max(self.taken_rate)
+    }
+}
+
 impl Default for Control {
     fn default() -> Self {
         Self {
             rate: RATE_START,
             baseline: Baseline::default(),
+            tasks: Meter::default(),
+            consumer_limit: ConsumerLimit::default(),
+            consumers: Meter::default(),
             window_start: Duration::ZERO,
-            taken_bytes: 0,
-            taken_rate: 0.0,
             write_rate: 0.0,
             live_at: None,
-            paid_at: Duration::ZERO,
             #[cfg(any(test, feature = "testing"))]
             pinned: false,
         }
@@ -121,7 +143,7 @@ impl Control {
 
     /// Lowers a rate that no work has been using.
     pub(super) fn begin_slowly(&mut self) {
-        if self.taken_rate <= RATE_MIN {
+        if self.tasks.taken_rate <= RATE_MIN {
             self.rate = self.rate.min(RATE_SLOW_START);
         }
     }
@@ -131,8 +153,8 @@ impl Control {
         let length = now.saturating_sub(self.window_start).max(WINDOW);
         let seconds = length.as_secs_f64();
         let weight = (seconds / AVERAGE_SECONDS).min(1.0);
-        let taken = std::mem::take(&mut self.taken_bytes) as f64 / seconds;
-        self.taken_rate += (taken - self.taken_rate) * weight;
+        let used = self.tasks.close_window(seconds, weight);
+        let consumed = self.consumers.close_window(seconds, weight);
         self.write_rate += (live.written_bytes as f64 / seconds - self.write_rate) * weight;
         #[cfg(any(test, feature = "testing"))]
         if self.pinned {
@@ -146,12 +168,19 @@ impl Control {
         self.live_at = self.live_at.filter(|at| now < *at + IDLE_AFTER);
         self.window_start = now;
 
-        let used = taken.max(self.taken_rate);
+        if self.live_at.is_none() {
+            self.consumer_limit.lift();
+        } else if let Some(worst) = live.worst {
+            self.consumer_limit.close_window(worst, consumed);
+        }
+
         let is_background_negligible = used <= RATE_MIN || self.rate <= RATE_MIN;
         let is_slow = live
             .worst
             .is_some_and(|worst| self.baseline.judge(worst, is_background_negligible));
-        self.rate = if is_slow && (used > RATE_MIN || self.rate < RATE_START) {
+        self.rate = if self.consumer_limit.rate().is_some() {
+            RATE_MIN
+        } else if is_slow && (used > RATE_MIN || self.rate < RATE_START) {
             (self.rate.min(used.max(RATE_MIN)) * CUT).max(RATE_MIN)
         } else {
             // An unused rate does not grow, because nothing has shown that it is harmless.
@@ -172,20 +201,26 @@ impl Control {
         progress: &mut Option<Progress>,
         now: Duration,
     ) -> Duration {
-        self.taken_bytes += bytes;
+        let guaranteed_rate = self.guaranteed_rate(kind);
+        let (meter, limit) = if kind.is_consumer() {
+            (&mut self.consumers, self.consumer_limit.rate())
+        } else {
+            (&mut self.tasks, self.live_at.and(Some(self.rate)))
+        };
+        meter.taken_bytes += bytes;
         let last = progress.unwrap_or_else(|| Progress::at(now));
-        if self.live_at.is_none() {
+        let Some(limit) = limit else {
             *progress = Some(Progress::at(now));
             return Duration::ZERO;
-        }
+        };
         let time_at = |rate: f64| Duration::from_secs_f64((bytes as f64 / rate).min(60.0));
         // The time that the step itself took counts towards both rates.
-        let cost = time_at(self.rate);
+        let cost = time_at(limit);
         let began = last.resumed.min(now).max(now.saturating_sub(cost));
-        self.paid_at = (self.paid_at.max(began) + cost).min(now + PAUSE_MAX);
-        let cost = time_at(self.guaranteed_rate(kind));
+        meter.paid_at = (meter.paid_at.max(began) + cost).min(now + PAUSE_MAX);
+        let cost = time_at(guaranteed_rate);
         let due = last.due.max(now.saturating_sub(cost + PAUSE_MIN)) + cost;
-        let pause = Some(self.paid_at.min(due).saturating_sub(now))
+        let pause = Some(meter.paid_at.min(due).saturating_sub(now))
             .filter(|pause| *pause >= PAUSE_MIN)
             .unwrap_or_default();
         *progress = Some(Progress {
@@ -210,6 +245,7 @@ impl Control {
     pub(super) fn pin_lowest(&mut self) {
         self.pinned = true;
         self.rate = RATE_MIN;
+        self.consumer_limit.pin_lowest();
         self.live_at = Some(self.window_start);
     }
 }

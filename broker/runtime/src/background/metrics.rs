@@ -20,7 +20,7 @@ impl Background {
 
 impl Collector for Figures {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> std::fmt::Result {
-        let help = "Bytes that background work may take each second, or 0 without a limit";
+        let help = "Bytes that background work other than consumers may take each second, or 0 without a limit";
         let name = "limit_bytes_per_second";
         let gauge = encoder.encode_descriptor(name, help, None, MetricType::Gauge)?;
         ConstGauge::new(self.0.limit().unwrap_or(0) as f64).encode(gauge)?;

@@ -74,9 +74,50 @@ fn saturating(background_mib: u64) -> Option<u64> {
     Some(if background_mib > 100 { 20 } else { 2 })
 }
 
+/// Live traffic suffers by much above 100 MiB/s.
+fn stalling(background_mib: u64) -> Option<u64> {
+    Some(if background_mib > 100 { 200 } else { 2 })
+}
+
+fn tasks() -> Vec<Kind> {
+    let kinds = Kind::ALL.into_iter();
+    kinds.filter(|kind| !kind.is_consumer()).collect()
+}
+
 #[tokio::test(start_paused = true)]
-async fn each_kind_takes_less_under_live_load_and_everything_when_idle() {
-    for kind in Kind::ALL {
+async fn consumer_has_full_speed_at_once_beside_live_traffic_that_suffers_a_little() {
+    for kind in [Kind::CatchUp, Kind::Drain] {
+        let mut model = Model::warm(&[kind]).await;
+        assert_eq!(model.run(5, saturating).await, FULL_MIB, "{kind:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn consumer_is_slowed_while_live_traffic_suffers_by_much() {
+    for kind in [Kind::CatchUp, Kind::Drain] {
+        let mut model = Model::warm(&[kind]).await;
+        model.run(2, stalling).await;
+        let beside = model.run(5, stalling).await;
+        assert!((50..=110).contains(&beside), "{kind:?}: {beside}");
+        model.run(2, |_| None).await;
+        assert_eq!(model.run(1, |_| None).await, FULL_MIB, "{kind:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn task_yields_before_a_consumer() {
+    let mut model = Model::warm(&[Kind::CatchUp, Kind::Scrub]).await;
+    model.run(2, stalling).await;
+    let before = model.background.usage(Kind::Scrub).bytes;
+    let together = model.run(5, stalling).await;
+    let scrub = (model.background.usage(Kind::Scrub).bytes - before) / MIB / 5;
+    assert!((3..=5).contains(&scrub), "{scrub}");
+    assert!(together >= 50, "{together}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn each_task_takes_less_under_live_load_and_everything_when_idle() {
+    for kind in tasks() {
         let mut model = Model::warm(&[kind]).await;
         let beside = model.run(5, saturating).await;
         assert!((50..=110).contains(&beside), "{kind:?}: {beside}");
@@ -89,11 +130,11 @@ async fn each_kind_takes_less_under_live_load_and_everything_when_idle() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn all_kinds_share_one_rate() {
-    let mut model = Model::warm(&Kind::ALL).await;
+async fn all_tasks_share_one_rate() {
+    let mut model = Model::warm(&tasks()).await;
     let together = model.run(10, saturating).await;
     assert!((50..=110).contains(&together), "{together}");
-    for kind in Kind::ALL {
+    for kind in tasks() {
         let share = model.background.usage(kind).bytes / MIB / 10;
         assert!(share >= together / 10, "{kind:?}: {share} of {together}");
     }
@@ -101,7 +142,7 @@ async fn all_kinds_share_one_rate() {
 
 #[tokio::test(start_paused = true)]
 async fn harmless_work_reaches_full_speed_beside_live_traffic() {
-    let mut model = Model::warm(&[Kind::CatchUp]).await;
+    let mut model = Model::warm(&[Kind::Compaction]).await;
     assert_eq!(model.background.limit(), Some(RATE_START as u64));
     model.run(8, |_| Some(2)).await;
     assert_eq!(model.run(1, |_| Some(2)).await, FULL_MIB);
@@ -121,9 +162,11 @@ async fn slow_start_lowers_only_an_unused_rate() {
 
 #[tokio::test(start_paused = true)]
 async fn latency_from_another_cause_slows_the_work_only_briefly() {
-    let mut model = Model::warm(&[Kind::Upload]).await;
-    model.run(20, |_| Some(50)).await;
-    assert_eq!(model.run(1, |_| Some(50)).await, FULL_MIB);
+    for kind in [Kind::Upload, Kind::CatchUp] {
+        let mut model = Model::warm(&[kind]).await;
+        model.run(20, |_| Some(50)).await;
+        assert_eq!(model.run(1, |_| Some(50)).await, FULL_MIB, "{kind:?}");
+    }
 }
 
 #[tokio::test(start_paused = true)]
@@ -186,6 +229,6 @@ fn link_pauses_again_for_a_later_and_larger_backlog() {
 async fn budget_that_is_switched_off_limits_nothing() {
     let mut model = Model::warm(&[Kind::Drain]).await;
     model.background.enable(false);
-    assert_eq!(model.run(2, saturating).await, FULL_MIB);
+    assert_eq!(model.run(2, stalling).await, FULL_MIB);
     assert_eq!(model.background.usage(Kind::Drain).paused, Duration::ZERO);
 }
