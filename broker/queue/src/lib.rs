@@ -50,6 +50,7 @@ mod quorum;
 mod remote;
 mod rewind;
 mod salvage;
+mod shard_load;
 #[cfg(test)]
 mod simulation;
 mod skew;
@@ -136,8 +137,8 @@ pub struct Config {
     /// `millrace.queue.drivers`: threads that carry the classic queues of this broker.
     pub drivers: usize,
     /// `millrace.queue.linger.ms`: how long a command for a busy shard may wait to become larger. Each command costs every
-    /// member a sync and some wake-ups, as much as hundreds of messages do. A leader that feeds a queue, expires or buries
-    /// messages pauses for as long between small ones.
+    /// member a sync and some wake-ups, as much as hundreds of messages do. A leader that expires or buries messages, or
+    /// that feeds a queue on a busy broker, pauses for as long between small ones.
     pub linger: Duration,
     /// `millrace.queue.stranded.grace.ms`: how long a broker may be fenced before its exclusive and transient queues
     /// are deleted. Publishes to them wait as long for their confirms.

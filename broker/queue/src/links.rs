@@ -8,13 +8,14 @@ use std::sync::{Arc, OnceLock, Weak};
 
 use broker_metadata as metadata;
 use broker_runtime::background::Background;
+use broker_runtime::clock;
 use broker_runtime::cut::Barrier;
 use bytes::Bytes;
 use machine::metadata::command::{Command, Reply as Submitted};
 use machine::metadata::feature::Level;
 use machine::metadata::image::{Image, Queue, QueueKind};
 use model::{BrokerId, ShardId, TopicId};
-use parking_lot::RwLock;
+use parking_lot::{Mutex, RwLock};
 use tokio::runtime;
 use tokio::sync::{Notify, SetOnce, watch};
 use uuid::Uuid;
@@ -34,6 +35,7 @@ use super::progress::Progress;
 use super::protocol::{LINKS_LEVEL, Op, QueueId, Refusal, Reply, Request, Response, SessionKey};
 use super::remote::Remote;
 use super::session::Shared;
+use super::shard_load::ShardLoad;
 use super::store::capture::Pins;
 use super::stream::Streams;
 
@@ -83,6 +85,7 @@ pub(crate) struct Links {
     moves: Moves,
     routes: Routes,
     pins: Arc<Pins>,
+    shard_load: Mutex<ShardLoad>,
     /// A round of syncs of classic queues has ended.
     synced: Notify,
     /// `None` in a handle without hosts.
@@ -123,6 +126,7 @@ impl Links {
             moves: Moves::default(),
             routes: Routes::default(),
             pins: Arc::default(),
+            shard_load: Mutex::default(),
             synced: Notify::new(),
             told: (0..config.drivers.max(1)).map(|_| 0.into()).collect(),
             config,
@@ -188,6 +192,11 @@ impl Links {
 
     pub(crate) fn pressure(&self) -> &Pressure {
         &self.pressure
+    }
+
+    /// Counts a command for a shard that carried so many requests. True if this broker is busy.
+    pub(crate) fn add_shard_load(&self, count: usize) -> bool {
+        self.shard_load.lock().add(count, clock::now())
     }
 
     pub(super) fn disk_free_bytes_min(&self) -> &AtomicU64 {
@@ -259,7 +268,7 @@ impl Links {
     /// Waits while this broker is behind the metadata. False if it is cut off, so that its image may be stale.
     pub(crate) async fn await_freshness(&self) -> bool {
         match &self.metadata {
-            Some(metadata) => metadata.await_freshness(broker_runtime::clock::now()).await,
+            Some(metadata) => metadata.await_freshness(clock::now()).await,
             None => true,
         }
     }

@@ -48,6 +48,7 @@ mod store;
 #[cfg(test)]
 mod tests;
 mod types;
+mod wait_backoff;
 mod wal;
 
 pub use archived::{Base, End};
@@ -59,6 +60,7 @@ pub use group::{Group, ProposeError, Status};
 pub use groups::{Bootstrap, Groups, Logged, Remains, Report, Storage};
 pub use rebuild::Rebuild;
 pub use replay::Stopped;
+pub use wait_backoff::WaitBackoff;
 pub use wal::Synced;
 pub use wal::log::Position;
 

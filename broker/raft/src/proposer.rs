@@ -1,6 +1,7 @@
 //! Turns waiting commands into entries: one entry in flight per group, the next gathers meanwhile.
 //!
 //! An idle group proposes at once. A busy one waits a moment for those whom it has just answered ([`Siblings`]).
+//! A lone command stops waiting for them while they do not come ([`WaitBackoff`]).
 //!
 //! Nothing is proposed that the disk here has no room for, nor while too much waits to be written: the
 //! other members would commit it, and what this one still has to write would grow without bound.
@@ -20,7 +21,7 @@ use super::applier::Applier;
 use super::group::Proposal;
 use super::types::{Payload, Replies, TypeConfig, broker_id};
 use super::wal::Wal;
-use super::{Config, GroupId, ProposeError, Raft, WORTH_BYTES, codec};
+use super::{Config, GroupId, ProposeError, Raft, WORTH_BYTES, WaitBackoff, codec};
 
 /// A leader whose term is not committed yet, or whose lease has run out, refuses writes; it is asked
 /// again for this long.
@@ -30,6 +31,9 @@ const ASK_AGAIN: (Duration, Duration) = (Duration::from_millis(20), Duration::fr
 
 /// How long after an answer its receiver is expected to ask for more.
 const SIBLINGS_PATIENCE: Duration = Duration::from_millis(1);
+
+/// A larger command is a batch of a busy broker, or a large message.
+const LONE_BYTES_MAX: usize = 4 << 10;
 
 type Reply = oneshot::Sender<Result<Bytes, ProposeError>>;
 
@@ -59,6 +63,7 @@ pub(super) async fn run(parts: Parts, mut waiting: mpsc::Receiver<Proposal>) {
         config,
     } = parts;
     let mut siblings = None;
+    let mut backoff = WaitBackoff::default();
     // A command that did not fit into the last entry.
     let mut held: Option<Proposal> = None;
     loop {
@@ -68,8 +73,15 @@ pub(super) async fn run(parts: Parts, mut waiting: mpsc::Receiver<Proposal>) {
         }) else {
             return;
         };
-        let (commands, replies) =
-            gather(first, &mut waiting, &mut held, siblings.take(), &config).await;
+        let (commands, replies) = gather(
+            first,
+            &mut waiting,
+            &mut held,
+            siblings.take(),
+            &mut backoff,
+            &config,
+        )
+        .await;
         if !wal.admits(group).await {
             answer(Err(ProposeError::NoRoom), replies);
             continue;
@@ -91,17 +103,24 @@ async fn gather(
     waiting: &mut mpsc::Receiver<Proposal>,
     held: &mut Option<Proposal>,
     siblings: Option<Siblings>,
+    backoff: &mut WaitBackoff,
     config: &Config,
 ) -> (Vec<Bytes>, Vec<Reply>) {
     let mut bytes = first.command.len();
     let mut commands = vec![first.command];
     let mut replies = vec![first.reply];
     while commands.len() < config.entry_commands_max {
-        let next = match siblings {
+        let is_lone = commands.len() == 1 && bytes <= LONE_BYTES_MAX;
+        let may_wait = !is_lone || backoff.allows_wait(clock::now());
+        let next = match siblings.filter(|_| may_wait) {
             Some(Siblings { count, until })
                 if commands.len() < count && bytes < WORTH_BYTES && clock::now() < until =>
             {
-                timeout_at(until, waiting.recv()).await.ok().flatten()
+                let next = timeout_at(until, waiting.recv()).await.ok().flatten();
+                if is_lone {
+                    backoff.record(next.is_some(), clock::now());
+                }
+                next
             }
             _ => waiting.try_recv().ok(),
         };
@@ -221,9 +240,18 @@ mod tests {
 
     /// How many commands an entry gets for which so many are expected.
     async fn gathered(waiting: &mut mpsc::Receiver<Proposal>, count: usize) -> usize {
+        gathered_with(waiting, count, &mut WaitBackoff::default()).await
+    }
+
+    async fn gathered_with(
+        waiting: &mut mpsc::Receiver<Proposal>,
+        count: usize,
+        backoff: &mut WaitBackoff,
+    ) -> usize {
         let until = Instant::now() + SIBLINGS_PATIENCE;
         let (siblings, config) = (Some(Siblings { count, until }), Config::default());
-        let (commands, _) = gather(proposal(), waiting, &mut None, siblings, &config).await;
+        let (commands, _) =
+            gather(proposal(), waiting, &mut None, siblings, backoff, &config).await;
         commands.len()
     }
 
@@ -242,6 +270,20 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
+    async fn after_a_wait_in_vain_only_a_lone_command_goes_at_once() {
+        let (to, mut waiting) = mpsc::channel(8);
+        let mut backoff = WaitBackoff::default();
+        assert_eq!(gathered_with(&mut waiting, 3, &mut backoff).await, 1);
+
+        let lone = gathered_with(&mut waiting, 3, &mut backoff).now_or_never();
+        assert_eq!(lone, Some(1));
+
+        assert!(to.try_send(proposal()).is_ok());
+        let pair = gathered_with(&mut waiting, 3, &mut backoff).now_or_never();
+        assert_eq!(pair, None, "two commands wait for the third");
+    }
+
+    #[tokio::test(start_paused = true)]
     async fn a_large_entry_waits_for_nobody() {
         let (_to, mut waiting) = mpsc::channel(8);
         let large = Proposal {
@@ -250,7 +292,9 @@ mod tests {
         };
         let until = Instant::now() + SIBLINGS_PATIENCE;
         let (siblings, config) = (Some(Siblings { count: 2, until }), Config::default());
-        let entry = gather(large, &mut waiting, &mut None, siblings, &config).now_or_never();
+        let backoff = &mut WaitBackoff::default();
+        let entry =
+            gather(large, &mut waiting, &mut None, siblings, backoff, &config).now_or_never();
         assert!(entry.is_some());
     }
 }

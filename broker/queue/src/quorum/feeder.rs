@@ -172,8 +172,9 @@ impl Feeder {
                     return Err(Changed);
                 }
                 let is_small = bytes_of(&parts) < WORTH_BYTES;
+                let is_busy = self.links.add_shard_load(records_of(&parts));
                 self.propose(topic, parts).await?;
-                if is_small {
+                if is_small && is_busy {
                     // Records that come one by one would each have an entry of their own.
                     sleep(self.links.config().linger).await;
                 }
@@ -498,6 +499,12 @@ fn gather(
 fn bytes_of(parts: &[Part]) -> usize {
     let messages = parts.iter().flat_map(|part| &part.messages);
     messages.map(|(_, message)| message.size()).sum()
+}
+
+/// With those that the filter keeps out.
+fn records_of(parts: &[Part]) -> usize {
+    let records = |part: &Part| usize::try_from(part.to - part.from?).ok();
+    parts.iter().filter_map(records).sum()
 }
 
 /// Moves the cursor of a partition, and its part with it.

@@ -30,6 +30,8 @@ pub(super) struct Gathered {
     pub(super) count: usize,
     /// Bytes of memory that the published messages take.
     pub(super) bytes: usize,
+    /// A client expects an answer to one of the requests.
+    pub(super) is_awaited: bool,
 }
 
 impl Gathered {
@@ -47,6 +49,7 @@ impl Gathered {
     fn push(&mut self, Sent { at, batch }: Sent) {
         self.count += batch.requests.iter().map(count).sum::<usize>();
         self.bytes += batch.permit.bytes();
+        self.is_awaited |= batch.requests.iter().any(is_awaited);
         self.permits.push(batch.permit);
         self.since.get_or_insert(at);
         match self.batches.last_mut() {
@@ -56,6 +59,10 @@ impl Gathered {
             _ => self.batches.push((batch.session.number, batch.requests)),
         }
     }
+}
+
+fn is_awaited(request: &Request) -> bool {
+    !matches!(request.op, Op::Settle { .. } | Op::Written { .. })
 }
 
 fn count(request: &Request) -> usize {

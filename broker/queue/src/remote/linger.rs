@@ -5,6 +5,10 @@
 //! that keep a window full fill each command with all of it, be it one message, and wait for no timer. Of others ever more is
 //! expected, until the time is up first: they share a command for every `millrace.queue.linger.ms`. Timers end with a
 //! whole millisecond, so up to one later than that.
+//!
+//! A quiet broker does not make its clients pay for that. There a link judges each wait that has held an awaited request, such as
+//! a publish. After a wait in vain such requests go at once for a while ([`broker_raft::WaitBackoff`]). Settlements still wait, so they
+//! share the sync of the next publish and are not in its way.
 
 use std::time::Duration;
 
@@ -15,12 +19,16 @@ use tokio::time::Instant;
 const COUNT_MAX: usize = 512;
 const BYTES_MAX: usize = 64 << 10;
 
+/// A wait of this length is useful however fast the shard answers. A client needs about as long to react.
+const SHORT_WAIT: Duration = Duration::from_micros(250);
+
 /// How much the next command waits for, and until when.
 #[derive(Clone, Copy)]
 pub(super) struct Linger {
     /// Messages and other requests.
     expected: usize,
     until: Instant,
+    holds_awaited: bool,
 }
 
 impl Linger {
@@ -29,13 +37,44 @@ impl Linger {
         Self {
             expected: (carried + waited).min(COUNT_MAX),
             until: now + limit,
+            holds_awaited: true,
+        }
+    }
+
+    /// Unless `holds_awaited`, the wait ends with the first request that a client awaits.
+    pub(super) fn holding_awaited(self, holds_awaited: bool) -> Self {
+        Self {
+            holds_awaited,
+            ..self
         }
     }
 
     /// For how long a command of that size waits for more. `None`: it goes now.
-    pub(super) fn left(self, count: usize, bytes: usize, now: Instant) -> Option<Duration> {
-        let is_short = count < self.expected && bytes < BYTES_MAX;
-        (is_short && now < self.until).then(|| self.until - now)
+    pub(super) fn left(
+        self,
+        count: usize,
+        bytes: usize,
+        is_awaited: bool,
+        now: Instant,
+    ) -> Option<Duration> {
+        let waits = self.is_short(count, bytes) && (self.holds_awaited || !is_awaited);
+        (waits && now < self.until).then(|| self.until - now)
+    }
+
+    /// Whether a wait has paid that `held` an awaited request, and ended with a command of that size. It saves the later requests
+    /// at most the `round_trip` of a command.
+    pub(super) fn was_useful(
+        self,
+        count: usize,
+        bytes: usize,
+        held: Duration,
+        round_trip: Duration,
+    ) -> bool {
+        !self.is_short(count, bytes) && held <= round_trip.max(SHORT_WAIT)
+    }
+
+    fn is_short(self, count: usize, bytes: usize) -> bool {
+        count < self.expected && bytes < BYTES_MAX
     }
 }
 
@@ -49,17 +88,41 @@ mod tests {
     fn a_command_waits_for_what_was_answered_and_what_had_waited() {
         let now = Instant::now();
         let linger = Linger::after(150, 50, now, LIMIT);
-        assert_eq!(linger.left(199, 0, now + LIMIT / 2), Some(LIMIT / 2));
-        assert_eq!(linger.left(200, 0, now), None);
-        assert_eq!(linger.left(1, 0, now + LIMIT), None, "the time is up");
+        assert_eq!(linger.left(199, 0, true, now + LIMIT / 2), Some(LIMIT / 2));
+        assert_eq!(linger.left(200, 0, true, now), None);
+        assert_eq!(linger.left(1, 0, true, now + LIMIT), None, "the time is up");
     }
 
     #[test]
     fn a_large_command_goes_whatever_is_expected() {
         let now = Instant::now();
         let linger = Linger::after(10_000, 0, now, LIMIT);
-        assert_eq!(linger.left(COUNT_MAX - 1, BYTES_MAX - 1, now), Some(LIMIT));
-        assert_eq!(linger.left(COUNT_MAX, 0, now), None);
-        assert_eq!(linger.left(1, BYTES_MAX, now), None);
+        assert_eq!(
+            linger.left(COUNT_MAX - 1, BYTES_MAX - 1, true, now),
+            Some(LIMIT)
+        );
+        assert_eq!(linger.left(COUNT_MAX, 0, true, now), None);
+        assert_eq!(linger.left(1, BYTES_MAX, true, now), None);
+    }
+
+    #[test]
+    fn settlements_wait_also_while_awaited_requests_do_not() {
+        let now = Instant::now();
+        let linger = Linger::after(4, 0, now, LIMIT).holding_awaited(false);
+        assert_eq!(linger.left(1, 0, false, now), Some(LIMIT));
+        assert_eq!(linger.left(2, 0, true, now), None);
+    }
+
+    #[test]
+    fn a_wait_is_useful_if_all_comes_within_a_round_trip() {
+        let linger = Linger::after(4, 0, Instant::now(), LIMIT);
+        assert!(linger.was_useful(4, 0, LIMIT, LIMIT));
+        assert!(linger.was_useful(1, BYTES_MAX, LIMIT, LIMIT));
+        assert!(linger.was_useful(4, 0, SHORT_WAIT, Duration::ZERO));
+        assert!(
+            !linger.was_useful(3, 0, SHORT_WAIT, LIMIT),
+            "one is missing"
+        );
+        assert!(!linger.was_useful(4, 0, LIMIT, LIMIT / 2), "too late");
     }
 }

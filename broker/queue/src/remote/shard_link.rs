@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use broker_peer::Service;
+use broker_raft::WaitBackoff;
 use broker_runtime::clock::{now, sleep, timeout};
 use bytes::Bytes;
 use machine::metadata::image::QueueKind;
@@ -49,6 +50,9 @@ pub(super) async fn run(
     let mut leaders = remote.0.shards.leaders(shard);
     // How much the last command carried, when it was answered, and whether more waited by then.
     let (mut carried, mut answered, mut has_waited) = (0, now(), false);
+    // How long the last command took, and whether the broker was busy then.
+    let (mut round_trip, mut is_busy) = (Duration::ZERO, false);
+    let mut backoff = WaitBackoff::default();
     loop {
         let mut batches: Batches = Vec::new();
         let mut gathered = Gathered::default();
@@ -60,8 +64,14 @@ pub(super) async fn run(
                     let Some(first) = batch else { return };
                     gathered.add(first, || waiting.try_recv());
                     let waited = if has_waited { gathered.count } else { 0 };
-                    let linger = Linger::after(carried, waited, answered, links.config().linger);
-                    wait_for_more(&mut gathered, linger, &mut waiting).await;
+                    let linger = Linger::after(carried, waited, answered, links.config().linger)
+                        .holding_awaited(is_busy || backoff.allows_wait(now()));
+                    let held = wait_for_more(&mut gathered, linger, &mut waiting).await;
+                    if !is_busy && let Some(held) = held {
+                        let was_useful =
+                            linger.was_useful(gathered.count, gathered.bytes, held, round_trip);
+                        backoff.record(was_useful, now());
+                    }
                 }
                 // Also if it is the one that is known: another may have led meanwhile, and what that pushed may be
                 // lost.
@@ -73,6 +83,7 @@ pub(super) async fn run(
             continue;
         }
         greeting = false;
+        let sent = now();
         let mut parts = vec![batches];
         while let Some(part) = parts.pop() {
             let next = Origin {
@@ -113,17 +124,29 @@ pub(super) async fn run(
             leader = Some(answer.by);
         }
         (carried, answered) = (gathered.count, now());
+        round_trip = answered - sent;
+        is_busy = links.add_shard_load(carried);
         drop(gathered.permits);
     }
 }
 
-/// Adds what comes while `linger` lasts.
-async fn wait_for_more(gathered: &mut Gathered, linger: Linger, waiting: &mut Intake) {
-    while let Some(left) = linger.left(gathered.count, gathered.bytes, now())
-        && let Ok(Some(next)) = timeout(left, waiting.recv()).await
-    {
+/// Adds what comes while `linger` lasts. Returns how long that has held an awaited request, if it has.
+async fn wait_for_more(
+    gathered: &mut Gathered,
+    linger: Linger,
+    waiting: &mut Intake,
+) -> Option<Duration> {
+    let mut held_since = None;
+    while let Some(left) = linger.left(gathered.count, gathered.bytes, gathered.is_awaited, now()) {
+        if gathered.is_awaited && held_since.is_none() {
+            held_since = Some(now());
+        }
+        let Ok(Some(next)) = timeout(left, waiting.recv()).await else {
+            break;
+        };
         gathered.add(next, || waiting.try_recv());
     }
+    held_since.map(|since| now() - since)
 }
 
 /// Tells sessions what has come to the shard.

@@ -19,6 +19,7 @@ use crate::inflight::Inflight;
 use crate::links::{Batch, Host};
 use crate::quorum::command::Command;
 use crate::session::{Consumer, Events};
+use crate::shard_load::BUSY_COUNT_MIN;
 use crate::testing::queue_of;
 use crate::{Config, ConsumeRequest, Metrics, Session, session};
 
@@ -219,6 +220,39 @@ fn a_link_waits_for_as_much_as_it_has_carried_and_no_longer_than_it_may() {
             (began + STEP * 2 + linger, 1),
         ];
         assert_eq!(attached.members.0.lock().commands, expected);
+    };
+    process::simulate(|_| 0, main);
+}
+
+/// Has the link wait in vain for a second request, and then carry two. Returns the number of commands for the next two lone requests.
+async fn commands_of_lone_requests(links: &Links, members: &Members) -> usize {
+    ask(links, 2).await;
+    ask(links, 1).await;
+    sleep(links.config().linger).await;
+    ask(links, 2).await;
+    members.0.lock().commands.clear();
+    ask(links, 1).await;
+    ask(links, 1).await;
+    members.0.lock().commands.len()
+}
+
+#[test]
+fn after_a_wait_in_vain_a_quiet_broker_sends_a_lone_request_at_once() {
+    let main = || async {
+        let attached = attached().await;
+        let commands = commands_of_lone_requests(&attached.links, &attached.members).await;
+        assert_eq!(commands, 2);
+    };
+    process::simulate(|_| 0, main);
+}
+
+#[test]
+fn a_busy_broker_goes_on_waiting() {
+    let main = || async {
+        let attached = attached().await;
+        assert!(attached.links.add_shard_load(BUSY_COUNT_MIN));
+        let commands = commands_of_lone_requests(&attached.links, &attached.members).await;
+        assert_eq!(commands, 1);
     };
     process::simulate(|_| 0, main);
 }
