@@ -1,13 +1,13 @@
 //! Binding and accepting.
 
-use std::future::{Future, poll_fn};
+use std::future::Future;
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
-use std::pin::pin;
 use std::time::Duration;
 
-use futures::StreamExt as _;
+use futures::future::join;
 use futures::stream::FuturesUnordered;
+use futures::{FutureExt as _, StreamExt as _};
 use socket2::{Domain, Protocol, Socket, Type};
 use tokio::net::{TcpListener, TcpStream};
 use tokio_util::sync::CancellationToken;
@@ -200,14 +200,14 @@ fn report_header(proxy: SocketAddr, error: &io::Error, has_warned: &mut bool) {
 }
 
 /// Keeps `starting` until the first poll has ended. By then `serve` has entered the pending logins.
-async fn hold(permit: Permit, starting: TaskTrackerToken, serve: impl Future<Output = ()>) {
-    let (mut serve, mut starting) = (pin!(serve), Some(starting));
-    poll_fn(|context| {
-        let _starting = starting.take();
-        serve.as_mut().poll(context)
-    })
-    .await;
-    drop(permit);
+///
+/// An `async fn` would have room for `serve` twice: as its argument, and as the future that it awaits.
+fn hold(
+    permit: Permit,
+    starting: TaskTrackerToken,
+    serve: impl Future<Output = ()>,
+) -> impl Future<Output = ()> {
+    join(serve, async move { drop(starting) }).map(move |_| drop(permit))
 }
 
 #[cfg(test)]

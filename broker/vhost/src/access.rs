@@ -56,9 +56,10 @@ pub struct Subscribed {
 pub struct Access {
     login: Mutex<Arc<Login>>,
     pub permissions: Permissions,
-    known: Mutex<Option<Known>>,
+    /// Boxed, because many connections never ask.
+    known: Mutex<Option<Box<Known>>>,
     /// In the last other virtual host that owned a topic of this connection.
-    elsewhere: Mutex<Option<Known>>,
+    elsewhere: Mutex<Option<Box<Known>>>,
     /// The bindings of a shovel or a federation link. Those of any other client are not tied to its rights.
     bindings: Mutex<BTreeSet<(Subscribed, Destination)>>,
 }
@@ -184,7 +185,7 @@ impl Access {
 
     fn ask_of(
         &self,
-        known: &Mutex<Option<Known>>,
+        known: &Mutex<Option<Box<Known>>>,
         name: &str,
         vhost: &Arc<Vhost>,
         ask: impl FnOnce(&mut Rights) -> bool,
@@ -199,12 +200,12 @@ impl Access {
             match &mut *known {
                 Some(known) if known.granted == granted => known.vhost = Arc::downgrade(vhost),
                 known => {
-                    *known = Some(Known {
+                    *known = Some(Box::new(Known {
                         name: name.into(),
                         vhost: Arc::downgrade(vhost),
                         rights: Rights::new(&login, name, &granted),
                         granted,
-                    });
+                    }));
                 }
             }
         }

@@ -6,11 +6,12 @@
 
 mod connection;
 mod controls;
+mod entry;
 mod question;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use broker_peer::{Handler, Mesh, Service};
@@ -24,6 +25,7 @@ use tokio::time::timeout;
 
 pub use connection::{Activity, Channel, Connection, Consumer};
 pub use controls::{Control, Controls};
+use entry::Entry;
 use question::Question;
 pub use question::Which;
 
@@ -45,21 +47,14 @@ struct Inner {
 struct Here {
     /// Number of the newest connection.
     last: u64,
-    open: BTreeMap<u64, Entry>,
-}
-
-#[derive(Clone)]
-struct Entry {
-    connection: Arc<Connection>,
-    controls: controls::Sender,
-    channels: Arc<AtomicUsize>,
+    open: BTreeMap<u64, Arc<Entry>>,
 }
 
 /// A connection's place among the open ones; given up when dropped.
 pub struct Tracked {
     tracking: Tracking,
     number: u64,
-    channels: Arc<AtomicUsize>,
+    entry: Arc<Entry>,
     pub controls: Controls,
 }
 
@@ -82,20 +77,18 @@ impl Tracking {
         let mut here = self.0.here.write();
         here.last += 1;
         let number = here.last;
-        let channels = Arc::<AtomicUsize>::default();
-        let entry = Entry {
-            connection: Arc::new(Connection {
+        let entry = Arc::new(Entry::new(
+            Connection {
                 number,
                 ..connection
-            }),
-            controls: sender,
-            channels: channels.clone(),
-        };
-        here.open.insert(number, entry);
+            },
+            sender,
+        ));
+        here.open.insert(number, entry.clone());
         Tracked {
             tracking: self.clone(),
             number,
-            channels,
+            entry,
             controls,
         }
     }
@@ -146,18 +139,16 @@ impl Tracking {
         answers.collect()
     }
 
-    fn entries(&self, which: &Which) -> Vec<Entry> {
+    fn entries(&self, which: &Which) -> Vec<Arc<Entry>> {
         let here = self.0.here.read();
         let open = here.open.values();
-        open.filter(|entry| which.is(&entry.connection))
-            .cloned()
-            .collect()
+        open.filter(|entry| entry.is(which)).cloned().collect()
     }
 
     fn count_here(&self, which: &Which) -> usize {
         let here = self.0.here.read();
         let open = here.open.values();
-        open.filter(|entry| which.is(&entry.connection)).count()
+        open.filter(|entry| entry.is(which)).count()
     }
 
     async fn list_here(&self) -> Vec<Connection> {
@@ -166,7 +157,7 @@ impl Tracking {
             .into_iter()
             .map(|entry| async move {
                 let (asked, answer) = oneshot::channel();
-                let connection = Connection::clone(&entry.connection);
+                let connection = entry.connection();
                 if !entry.controls.offer(Control::Describe(asked)) {
                     return connection;
                 }
@@ -221,7 +212,7 @@ impl Handler for Tracking {
 
 impl Tracked {
     pub fn set_channels(&self, count: usize) {
-        self.channels.store(count, Ordering::Relaxed);
+        self.entry.channels.store(count, Ordering::Relaxed);
     }
 }
 

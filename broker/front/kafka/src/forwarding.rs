@@ -18,7 +18,8 @@ use futures::future::BoxFuture;
 use machine::metadata::image::Image;
 use model::BrokerId;
 use parking_lot::Mutex;
-use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, BufReader, copy_buf};
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::net::tcp::{ReadHalf, WriteHalf};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::{Instant, sleep};
 use uuid::Uuid;
@@ -162,18 +163,65 @@ pub(crate) async fn relay(mut client: TcpStream, mut broker: TcpStream) -> io::R
     let ((from_client, mut to_client), (from_broker, mut to_broker)) =
         (client.split(), broker.split());
     let requests = async {
-        copy_buf(
-            &mut BufReader::with_capacity(COPY_BYTES, from_client),
-            &mut to_broker,
-        )
-        .await?;
+        copy(&from_client, &mut to_broker).await?;
         to_broker.shutdown().await?;
         sleep(LINGER).await;
         Ok(())
     };
-    let mut from_broker = BufReader::with_capacity(COPY_BYTES, from_broker);
     tokio::select! {
         ended = requests => ended,
-        ended = copy_buf(&mut from_broker, &mut to_client) => ended.map(drop),
+        ended = copy(&from_broker, &mut to_client) => ended,
+    }
+}
+
+/// Copies until the end of the stream. It holds no buffer while `from` is empty.
+async fn copy(from: &ReadHalf<'_>, to: &mut WriteHalf<'_>) -> io::Result<()> {
+    loop {
+        from.readable().await?;
+        let mut buffer = Vec::<u8>::with_capacity(COPY_BYTES);
+        loop {
+            match from.try_read_buf(&mut buffer) {
+                Ok(0) => return Ok(()),
+                Ok(_) => {}
+                Err(error) if error.kind() == io::ErrorKind::WouldBlock => break,
+                Err(error) => return Err(error),
+            }
+            to.write_all(&buffer).await?;
+            buffer.clear();
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    async fn connected() -> (TcpStream, TcpStream) {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let address = listener.local_addr().unwrap();
+        let near = TcpStream::connect(address).await.unwrap();
+        (near, listener.accept().await.unwrap().0)
+    }
+
+    #[tokio::test]
+    async fn a_relay_copies_both_ways_and_passes_each_end_on() {
+        let (mut client, from_client) = connected().await;
+        let (to_broker, mut broker) = connected().await;
+        let request: Vec<u8> = (0..1_000_000_u32).map(|n| (n % 251) as u8).collect();
+        let asking = async {
+            client.write_all(&request).await.unwrap();
+            client.shutdown().await.unwrap();
+            let mut reply = Vec::new();
+            client.read_to_end(&mut reply).await.unwrap();
+            reply
+        };
+        let echoing = async move {
+            let mut received = Vec::new();
+            broker.read_to_end(&mut received).await.unwrap();
+            broker.write_all(&received).await.unwrap();
+        };
+        let (relayed, reply, ()) = tokio::join!(relay(from_client, to_broker), asking, echoing);
+        relayed.unwrap();
+        assert!(reply == request);
     }
 }

@@ -19,6 +19,7 @@ mod subscribing;
 mod tracked;
 
 use std::collections::VecDeque;
+use std::future::Pending;
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
@@ -33,6 +34,7 @@ use broker_vhost::slow::Pace;
 use broker_vhost::topology::Client;
 use broker_vhost::tracking::{Control, Tracked};
 use futures::FutureExt as _;
+use futures::future::Either;
 use mqtt_wire::{Encoder, Packet, Reason};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until, timeout};
@@ -125,25 +127,29 @@ enum Woken {
 }
 
 /// Runs one connection to its end.
-pub(crate) async fn run(mqtt: Arc<Mqtt>, accepted: Accepted) {
+pub(crate) fn run(mqtt: Arc<Mqtt>, accepted: Accepted) -> impl Future<Output = ()> {
     let stop = accepted.stop.clone();
-    let Some((mut connection, local_owner)) = Box::pin(login::open(&mqtt, accepted)).await else {
-        return;
-    };
-    let connections = &mqtt.front.metrics.mqtt_connections;
-    connections.inc();
-    let number = connection.number;
-    let drained = async {
-        stop.cancelled().await;
-        Box::pin(leaving::await_turn(number, connections.get())).await;
-    };
-    let end = tokio::select! {
-        end = connection.work() => end,
-        is_taken_over = local_owner.evicted() => End::evicted(is_taken_over),
-        () = drained => End::refused(Reason::SERVER_SHUTTING_DOWN, "the broker stops; connect to another one"),
-    };
-    Box::pin(connection.leave(end, &stop)).await;
-    connections.dec();
+    // An `async fn` would keep the room of `accepted` to its end.
+    let opening = Box::pin(login::open(mqtt.clone(), accepted));
+    async move {
+        let Some((mut connection, local_owner)) = opening.await else {
+            return;
+        };
+        let connections = &mqtt.front.metrics.mqtt_connections;
+        connections.inc();
+        let number = connection.number;
+        let drained = async {
+            stop.cancelled().await;
+            Box::pin(leaving::await_turn(number, connections.get())).await;
+        };
+        let end = tokio::select! {
+            end = connection.work() => end,
+            is_taken_over = local_owner.evicted() => End::evicted(is_taken_over),
+            () = drained => End::refused(Reason::SERVER_SHUTTING_DOWN, "the broker stops; connect to another one"),
+        };
+        Box::pin(connection.leave(end, &stop)).await;
+        connections.dec();
+    }
 }
 
 impl Connection {
@@ -533,9 +539,25 @@ fn noting_waits<F: Future + Unpin>(
     })
 }
 
-async fn or_never<F: Future>(future: Option<F>) -> F::Output {
+/// An `async fn` would have room for `future` more than once.
+fn or_never<F: Future>(future: Option<F>) -> Either<F, Pending<F::Output>> {
     match future {
-        Some(future) => future.await,
-        None => std::future::pending().await,
+        Some(future) => Either::Left(future),
+        None => Either::Right(std::future::pending()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Connection, run};
+
+    fn size_of_result<A, B, R>(_function: impl FnOnce(A, B) -> R) -> usize {
+        size_of::<R>()
+    }
+
+    #[test]
+    fn an_idle_connection_and_its_future_are_small() {
+        let bytes = [size_of::<Connection>(), size_of_result(run)];
+        assert!(bytes.iter().all(|bytes| *bytes <= 1_536), "{bytes:?}");
     }
 }

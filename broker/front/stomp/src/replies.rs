@@ -82,9 +82,7 @@ impl Replies {
         let (reply, _) = self.waiting.pop_front_if(|(_, is_due)| *is_due)?;
         self.first += 1;
         self.charge.remove(reply.memory_bytes());
-        if self.waiting.is_empty() {
-            self.waiting = VecDeque::new();
-        }
+        broker_runtime::idle::release(&mut self.waiting);
         Some(reply)
     }
 

@@ -1,4 +1,5 @@
 use std::io::Read;
+use std::pin::pin;
 use std::task::{Context, Waker};
 
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -124,4 +125,21 @@ async fn a_burst_of_silent_connections_keeps_no_client_out() {
             assert_eq!(greeting.ok(), Some(b'+'), "connection {nth}");
         }
     }
+}
+
+#[tokio::test]
+async fn a_task_has_room_for_its_connection_only_once() {
+    let connections = Connections::new(crate::Bounds {
+        total_max: 1,
+        per_address_max: 1,
+        ..crate::Bounds::default()
+    });
+    let permit = connections.admit(Ipv4Addr::LOCALHOST.into()).unwrap();
+    let state = [1_u8; 1_024];
+    let serve = async move { assert_eq!(state.last(), Some(&1)) };
+    let task = hold(permit, connections.may_free_room(), serve);
+    assert!(size_of_val(&task) < state.len() + 256);
+    assert_eq!(connections.open(), 1);
+    task.await;
+    assert_eq!(connections.open(), 0);
 }

@@ -175,6 +175,7 @@ impl Publishes {
             self.open.pop_front();
             self.first += 1;
         }
+        broker_runtime::idle::release(&mut self.open);
         while self
             .routes
             .pop_front_if(|(end, _)| *end <= self.first)

@@ -9,6 +9,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::topology::Client;
 
+/// The client property with which a client names its connection.
+pub(super) const GIVEN_NAME: &str = "connection_name";
+
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Connection {
     pub broker: BrokerId,
@@ -104,7 +107,7 @@ impl Connection {
 
     /// `connection_name` of its client properties.
     pub fn client_given_name(&self) -> Option<&String> {
-        match self.client_properties.get("connection_name") {
+        match self.client_properties.get(GIVEN_NAME) {
             Some(Value::String(name)) => Some(name),
             _ => None,
         }

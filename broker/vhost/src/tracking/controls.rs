@@ -3,8 +3,6 @@
 //! Each connection has such a channel, and most never use it. That of `futures` allocates for each message. Tokio's
 //! takes 1.5 KiB while it is empty.
 
-use std::sync::Arc;
-
 use futures::StreamExt as _;
 use futures::channel::mpsc;
 use parking_lot::Mutex;
@@ -22,15 +20,14 @@ pub enum Control {
     Close(String),
 }
 
-/// The clones share one sender, because the channel has a place for each sender beyond its bound.
-#[derive(Clone)]
-pub(super) struct Sender(Arc<Mutex<mpsc::Sender<Control>>>);
+/// Never cloned, because the channel has a place for each sender beyond its bound.
+pub(super) struct Sender(Mutex<mpsc::Sender<Control>>);
 
 pub struct Controls(mpsc::Receiver<Control>);
 
 pub(super) fn channel() -> (Sender, Controls) {
     let (sender, receiver) = mpsc::channel(CONTROLS_MAX - 1);
-    (Sender(Arc::new(Mutex::new(sender))), Controls(receiver))
+    (Sender(Mutex::new(sender)), Controls(receiver))
 }
 
 impl Sender {
@@ -57,12 +54,12 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn the_clones_of_a_sender_share_the_bound() {
+    async fn only_so_many_controls_wait() {
         let (sender, mut controls) = channel();
-        let offer = |sender: Sender| sender.offer(Control::Close(String::new()));
-        let taken = (0..2 * CONTROLS_MAX).filter(|_| offer(sender.clone()));
+        let offer = || sender.offer(Control::Close(String::new()));
+        let taken = (0..2 * CONTROLS_MAX).filter(|_| offer());
         assert_eq!(taken.count(), CONTROLS_MAX);
         assert!(controls.recv().await.is_some());
-        assert!(offer(sender));
+        assert!(offer());
     }
 }

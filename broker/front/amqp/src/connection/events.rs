@@ -78,6 +78,7 @@ impl Connection {
     pub(super) fn deliver_pending(&mut self) {
         while self.wire.unsent_bytes() < OUTPUT_BYTES_MAX {
             let Some(pending) = self.pending.pop_front() else {
+                broker_runtime::idle::release(&mut self.pending);
                 return;
             };
             match pending {

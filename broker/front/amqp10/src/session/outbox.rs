@@ -131,10 +131,7 @@ impl Outbox {
         let (handle, item) = self.items.pop_front()?;
         self.delivery_bytes -= item.delivery_bytes();
         cx.unsent_bytes -= item.own_bytes();
-        if self.items.is_empty() {
-            // An idle session keeps no buffer.
-            self.items.shrink_to(1);
-        }
+        broker_runtime::idle::release(&mut self.items);
         Some((handle, item))
     }
 

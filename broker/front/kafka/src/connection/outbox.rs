@@ -84,6 +84,7 @@ impl Outbox {
 
     /// A reply; `claim` is what was counted for it before. Fails for an external piece that is no [`FileRange`].
     pub(super) fn push(&mut self, pieces: Vec<Piece>, claim: Option<Claim>) -> io::Result<()> {
+        self.pieces.reserve(pieces.len());
         for piece in pieces {
             let (len, waiting) = match piece {
                 Piece::Bytes(bytes) if bytes.is_empty() => continue,
@@ -188,6 +189,7 @@ impl Outbox {
             self.gone = 0;
             release(self.pieces.pop_front());
         }
+        broker_runtime::idle::release(&mut self.pieces);
         self.claim.set(self.len + self.gone);
         if self.is_empty() {
             self.progress.rest();

@@ -48,9 +48,10 @@ struct Admitted {
 
 /// `None` if the client was refused or has left.
 pub(super) async fn open(
-    mqtt: &Arc<Mqtt>,
+    mqtt: Arc<Mqtt>,
     accepted: Accepted,
 ) -> Option<(Box<Connection>, LocalOwner)> {
+    let mqtt = &mqtt;
     let Accepted {
         socket,
         origin,

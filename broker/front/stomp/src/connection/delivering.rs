@@ -1,6 +1,5 @@
 //! The events of queues on their way to the client, and the ACK and NACK that answer deliveries.
 
-use std::collections::VecDeque;
 use std::io::Write as _;
 use std::vec;
 
@@ -76,7 +75,7 @@ impl Connection {
                     return Err(Error::coded(ReplyCode::PreconditionFailed, text));
                 }
                 None => {
-                    self.pending = VecDeque::new();
+                    broker_runtime::idle::release(&mut self.pending);
                     break;
                 }
             }

@@ -59,3 +59,12 @@ fn many_short_turns_are_timed_together() {
     }
     assert!(publishes.parts.len() <= 17, "{}", publishes.parts.len());
 }
+
+#[test]
+fn the_ring_of_a_burst_is_freed_with_its_last_outcome() {
+    let mut publishes = Publishes::new();
+    publish(&mut publishes, 10_000);
+    let all: Vec<u64> = (1..=10_000).collect();
+    publishes.close(&all, true, &mut Vec::new());
+    assert_eq!(publishes.open.capacity(), 0);
+}

@@ -24,3 +24,15 @@ async fn a_piece_counts_whole_until_its_last_byte_is_taken() {
     assert!(outbox.is_empty());
     assert_eq!(room.free_bytes(), 1_000);
 }
+
+#[tokio::test]
+async fn the_list_of_a_large_reply_is_freed_once_it_is_written() {
+    let room = Room::new(10_000);
+    let mut outbox = Outbox::new(&room, Roster::default().readers(), &Counter::default());
+    let pieces = (0..1_000).map(|_| Piece::Bytes(vec![1_u8].into()));
+    outbox.push(pieces.collect(), None).unwrap();
+    while !outbox.is_empty() {
+        outbox.write_bytes(&mut tokio::io::sink()).await.unwrap();
+    }
+    assert_eq!(outbox.pieces.capacity(), 0);
+}

@@ -1,0 +1,51 @@
+//! What a broker keeps about one of its open connections.
+
+use std::sync::atomic::AtomicUsize;
+
+use machine::value::Value;
+
+use super::connection::GIVEN_NAME;
+use super::controls::Sender;
+use super::{Connection, Which};
+
+pub(super) struct Entry {
+    /// Without its client properties.
+    connection: Connection,
+    /// A table would take 640 bytes for its first property.
+    client_properties: Box<[(String, Value)]>,
+    pub(super) controls: Sender,
+    pub(super) channels: AtomicUsize,
+}
+
+impl Entry {
+    pub(super) fn new(mut connection: Connection, controls: Sender) -> Self {
+        let table = std::mem::take(&mut connection.client_properties);
+        // A block that is allocated larger and then shrunk would leave a hole.
+        let mut client_properties = Vec::with_capacity(table.len());
+        client_properties.extend(table);
+        Self {
+            connection,
+            client_properties: client_properties.into_boxed_slice(),
+            controls,
+            channels: AtomicUsize::new(0),
+        }
+    }
+
+    pub(super) fn connection(&self) -> Connection {
+        Connection {
+            client_properties: self.client_properties.iter().cloned().collect(),
+            ..self.connection.clone()
+        }
+    }
+
+    pub(super) fn is(&self, which: &Which) -> bool {
+        which.is(&self.connection)
+            || matches!(which, Which::Named(name) if self.has_given_name(name))
+    }
+
+    fn has_given_name(&self, name: &str) -> bool {
+        self.client_properties.iter().any(|(key, value)| {
+            key == GIVEN_NAME && matches!(value, Value::String(given) if given == name)
+        })
+    }
+}
