@@ -23,6 +23,7 @@ mod overlap;
 mod repair;
 mod scrubbing;
 mod stuck;
+mod superseded;
 mod tiering;
 mod turned_away;
 
@@ -181,7 +182,8 @@ impl Driver {
     fn run(&mut self) {
         self.mailbox.count_syncs();
         loop {
-            let jobs = self.mailbox.take(self.next_look());
+            let mut jobs = self.mailbox.take(self.next_look());
+            superseded::drop_assignments(&mut jobs);
             self.cut = self.context.proposals.metadata.barrier().pass();
             let now_ms = self.context.clock.now_ms();
             for job in jobs {

@@ -278,17 +278,24 @@ impl Partitions {
         self.tuner.clone()
     }
 
+    /// [`Self::stop`] must follow. Until then the replicas serve in their present roles, and follow no new image.
+    pub fn announce_stop(&self) {
+        for following in self.following.lock().drain(..) {
+            following.abort();
+        }
+        for driver in &self.drivers {
+            driver.announce_stop();
+        }
+    }
+
     /// Answers what waits with [`AppendError::Stopping`], syncs and closes every log. The data
     /// directory may be marked clean only when this says true: otherwise a log is to be read through
     /// at the next start.
     pub async fn stop(&self) -> bool {
-        for following in self.following.lock().drain(..) {
-            following.abort();
-        }
+        self.announce_stop();
         let mut closed = Vec::with_capacity(self.drivers.len());
         for driver in &self.drivers {
             let (done, stopped) = oneshot::channel();
-            driver.announce_stop();
             driver.send(Job::Stop { done });
             closed.push(stopped);
         }

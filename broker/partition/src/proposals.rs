@@ -12,6 +12,7 @@ use parking_lot::Mutex;
 use replica::{Next, Proposal, Verdict};
 use tokio::{runtime, time::sleep};
 
+pub(super) use self::backlog::Ticket;
 use self::backlog::{Admitted, Backlog};
 use super::driver::{Job, Mailbox};
 
@@ -49,6 +50,7 @@ impl Proposals {
     }
 
     /// Asks for `in_sync`. When it is agreed on, the image says so; when not, the driver is told.
+    /// Returns a ticket if the proposal waits for a batch.
     pub(super) fn submit(
         &self,
         mailbox: Mailbox,
@@ -56,7 +58,7 @@ impl Proposals {
         in_sync: Vec<BrokerId>,
         leader_epoch: Epoch,
         partition_epoch: i32,
-    ) {
+    ) -> Option<Ticket> {
         let pending = Pending {
             mailbox,
             partition,
@@ -72,11 +74,13 @@ impl Proposals {
                     pending.submit_alone(metadata).await;
                     backlog.lock().ended_alone();
                 });
+                None
             }
-            Admitted::First => {
+            Admitted::First(ticket) => {
                 self.runtime.spawn(submit_batches(metadata, backlog));
+                Some(ticket)
             }
-            Admitted::Behind => {}
+            Admitted::Behind(ticket) => Some(ticket),
         }
     }
 

@@ -371,6 +371,12 @@ impl Local {
         Some(effects.into_iter().map(Effect::from).collect())
     }
 
+    /// As [`Replica::propose_again`].
+    pub fn propose_again(&mut self, now_ms: i64) -> Vec<Effect> {
+        let effect = self.machine.propose_again(now_ms);
+        effect.into_iter().map(Effect::from).collect()
+    }
+
     /// As [`Replica::proposal_refused`].
     pub fn proposal_refused(&mut self, partition_epoch: i32, now_ms: i64) -> Vec<Effect> {
         let effects = self.machine.proposal_refused(partition_epoch, now_ms);

@@ -143,6 +143,7 @@ impl Serving {
             tracing::warn!("connections cut that did not end in time");
             self.fronts.shutdown().await;
         }
+        self.partitions.announce_stop();
         let queues = self.queues.clone();
         let queues = tokio::task::spawn_blocking(move || queues.close()).await;
         if let Err(error) = &queues {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use model::{BrokerId, Offset};
+use model::{BrokerId, Epoch, Offset};
 
 use super::{Membership, Position};
 
@@ -35,6 +35,14 @@ const JOIN_AGAIN_MAX_MS: i64 = 4000;
 
 /// Before any time.
 const NEVER_MS: i64 = i64::MIN / 2;
+
+impl Membership {
+    /// Whether the leader still knows the position that the follower has reported in the leader epoch `reported_in`.
+    /// A leader forgets a position only at an election, and when that follower leaves the in-sync set.
+    pub fn keeps_position(&self, follower: BrokerId, reported_in: Epoch) -> bool {
+        self.leader_epoch == reported_in && self.in_sync.contains(&follower)
+    }
+}
 
 impl Followers {
     /// At an election the members of the in-sync set get the benefit of the doubt.

@@ -67,6 +67,28 @@ impl Replica {
         Some(effect)
     }
 
+    /// Whether the follower could join, but has come too late for the proposal in flight.
+    pub fn proposal_lacks(&self, id: BrokerId, now_ms: i64) -> bool {
+        let Some(leading) = &self.leading else {
+            return false;
+        };
+        let proposed = leading.proposed.as_ref();
+        proposed.is_some_and(|proposed| !proposed.contains(&id))
+            && !self.membership.in_sync.contains(&id)
+            && !self.is_failing()
+            && leading.followers.get(id).is_some_and(|follower| {
+                now_ms >= follower.join_after_ms
+                    && self.may_join(leading, id, follower.at.map(|at| at.held))
+            })
+    }
+
+    /// Replaces the proposal in flight, which must never be submitted. The watermark does not move in between, so
+    /// the followers of that proposal can still join.
+    pub fn propose_again(&mut self, now_ms: i64) -> Option<Effect> {
+        self.leading.as_mut()?.proposed = None;
+        self.propose(now_ms)
+    }
+
     /// Who of the set that was just proposed cannot join now; the set must not have been submitted. The
     /// others are asked for without them, if that is another set than the agreed one: who is away must keep
     /// nobody out, or in.

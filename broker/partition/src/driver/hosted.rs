@@ -16,6 +16,7 @@ use crate::{
     clock,
     handle::{DeleteError, Handle, Progress, Role, Shared, Snapshot},
     key_versions::KeyVersions,
+    proposals::Ticket,
     settings::Settings,
     strays::{self, REMOVED},
     sync::Pending as PendingSync,
@@ -40,6 +41,8 @@ pub(super) struct Hosted {
     pub(super) news: News,
     /// The leader this follower fetches from.
     pub(super) following: Option<BrokerId>,
+    /// Of this leader's latest proposal, if that had to wait for a batch.
+    pub(super) ticket: Option<Ticket>,
     pub(super) compacting: Compacting,
     pub(super) scrubbing: Scrubbing,
     /// It has records that compaction cannot read.
@@ -81,7 +84,11 @@ impl Hosted {
         // The new membership may have a source for a repair that had none.
         self.look_again();
         let start = self.local.log().start_offset();
-        let effects = self.local.assign(membership, rules, log, now_ms);
+        let epoch = self.local.machine().membership().leader_epoch;
+        let mut effects = self.local.assign(membership, rules, log, now_ms);
+        if !changed && self.follows_as_before(epoch, &settings) {
+            effects.retain(|effect| !matches!(effect, Effect::Follow));
+        }
         let new_start = self.local.log().start_offset();
         if new_start != start || self.local.lacks_records().is_some() {
             // A new leader has started over from the store.
@@ -106,6 +113,16 @@ impl Hosted {
         }
         self.publish();
         self.context.sessions.role_changed(self.partition);
+    }
+
+    /// Whether an assignment has left the fetcher nothing to do. `epoch` is the leader epoch before it.
+    fn follows_as_before(&self, epoch: Epoch, settings: &Settings) -> bool {
+        let (this, membership) = (self.context.this, self.local.machine().membership());
+        // A report also ends the pause of a throttled replica that has joined the ISR.
+        let is_throttled = settings.follower_limit(self.partition, this).is_some();
+        self.following == self.local.followed()
+            && (self.following.is_none()
+                || (membership.keeps_position(this, epoch) && !is_throttled))
     }
 
     /// Fetches from the leader, or stops.
@@ -201,6 +218,7 @@ impl Hosted {
     ) {
         let effects = self.local.follower_at(from, known, position, now_ms);
         self.act(effects);
+        self.widen_proposal(from, now_ms);
     }
 
     /// Applies a leader's answer; see [`Local::fetched`]. `done` is told whether it was used.
@@ -340,13 +358,15 @@ impl Hosted {
                 } => match self.leave_out(&in_sync, partition_epoch) {
                     // Without the absent: they are not asked for again at once, so this ends.
                     Some(instead) => self.act(instead),
-                    None => self.context.proposals.submit(
-                        self.shared.mailbox.clone(),
-                        self.partition,
-                        in_sync,
-                        leader_epoch,
-                        partition_epoch,
-                    ),
+                    None => {
+                        self.ticket = self.context.proposals.submit(
+                            self.shared.mailbox.clone(),
+                            self.partition,
+                            in_sync,
+                            leader_epoch,
+                            partition_epoch,
+                        );
+                    }
                 },
                 Effect::Resign { partition_epoch } => self.context.proposals.resign(
                     self.shared.mailbox.clone(),

@@ -10,6 +10,18 @@ use replica::Effect;
 use super::hosted::Hosted;
 
 impl Hosted {
+    /// Adds the follower to a proposal that still waits for its batch. Two followers then join with one change.
+    pub(super) fn widen_proposal(&mut self, follower: BrokerId, now_ms: i64) {
+        let proposals = &self.context.proposals;
+        if self.local.machine().proposal_lacks(follower, now_ms)
+            && proposals.metadata.image().is_active(follower)
+            && self.ticket.take().is_some_and(|ticket| ticket.claim())
+        {
+            let effects = self.local.propose_again(now_ms);
+            self.act(effects);
+        }
+    }
+
     /// As [`replica::Local::leave_out`], by what is known here of the brokers.
     pub(super) fn leave_out(
         &mut self,

@@ -41,6 +41,10 @@ fn unheard(alive: &Alive, heard: &mut BTreeSet<BrokerId>) -> BTreeSet<BrokerId> 
 
 impl Driver {
     pub(super) fn lost(&mut self, unheard: Arc<BTreeSet<BrokerId>>, now_ms: i64) {
+        // In a stop of all brokers, each one that exits would cost the others a pass over their replicas.
+        if self.mailbox.is_stopping() {
+            return;
+        }
         for (partition, hosted) in &mut self.hosted {
             hosted.lost(unheard.clone(), now_ms);
             self.touched.insert(*partition);

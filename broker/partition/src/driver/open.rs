@@ -124,6 +124,7 @@ impl Hosted {
             next_token: 0,
             news: News::default(),
             following: None,
+            ticket: None,
             compacting: Compacting::default(),
             scrubbing: Scrubbing::default(),
             uncleanable: false,

@@ -1,6 +1,8 @@
 //! Decides which proposals are submitted alone, and which wait for a batch.
 
 use std::collections::VecDeque;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 /// Proposals that are under way alone. Further ones wait for a batch.
 const ALONE_MAX: usize = 16;
@@ -8,8 +10,8 @@ const BATCH_MAX: usize = 1_000;
 
 pub(super) struct Backlog<T> {
     alone: usize,
-    /// A replica makes its next proposal only after a refusal or a new partition epoch.
-    waiting: VecDeque<T>,
+    /// A replica makes its next proposal only after a refusal, a new partition epoch or a withdrawal.
+    waiting: VecDeque<(Ticket, T)>,
     /// A task takes batches.
     is_served: bool,
 }
@@ -18,8 +20,19 @@ pub(super) enum Admitted<T> {
     /// The caller submits it, and then calls [`Backlog::ended_alone`].
     Alone(T),
     /// The caller starts a task that calls [`Backlog::next_batch`] until it returns `None`.
-    First,
-    Behind,
+    First(Ticket),
+    Behind(Ticket),
+}
+
+/// The right to a waiting proposal. A batch claims it to submit the proposal, and the replica to withdraw it.
+#[derive(Clone, Default)]
+pub(crate) struct Ticket(Arc<AtomicBool>);
+
+impl Ticket {
+    /// True for the first caller only.
+    pub(crate) fn claim(&self) -> bool {
+        !self.0.swap(true, Ordering::AcqRel)
+    }
 }
 
 impl<T> Backlog<T> {
@@ -36,10 +49,11 @@ impl<T> Backlog<T> {
             self.alone += 1;
             return Admitted::Alone(proposal);
         }
-        self.waiting.push_back(proposal);
+        let ticket = Ticket::default();
+        self.waiting.push_back((ticket.clone(), proposal));
         match std::mem::replace(&mut self.is_served, true) {
-            true => Admitted::Behind,
-            false => Admitted::First,
+            true => Admitted::Behind(ticket),
+            false => Admitted::First(ticket),
         }
     }
 
@@ -48,13 +62,20 @@ impl<T> Backlog<T> {
     }
 
     pub(super) fn next_batch(&mut self) -> Option<Vec<T>> {
-        let count = self.waiting.len().min(BATCH_MAX);
-        self.is_served = count > 0;
-        if count == 0 {
+        let mut batch = Vec::new();
+        while batch.len() < BATCH_MAX
+            && let Some((ticket, proposal)) = self.waiting.pop_front()
+        {
+            if ticket.claim() {
+                batch.push(proposal);
+            }
+        }
+        self.is_served = !batch.is_empty();
+        if batch.is_empty() {
             self.waiting.shrink_to_fit();
             return None;
         }
-        Some(self.waiting.drain(..count).collect())
+        Some(batch)
     }
 }
 
@@ -68,8 +89,8 @@ mod tests {
         for _ in 0..2_516 {
             match backlog.admit((), may_wait) {
                 Admitted::Alone(()) => alone += 1,
-                Admitted::First => tasks += 1,
-                Admitted::Behind => {}
+                Admitted::First(_) => tasks += 1,
+                Admitted::Behind(_) => {}
             }
         }
         for _ in 0..alone {
@@ -86,5 +107,22 @@ mod tests {
             assert_eq!(burst(&mut backlog, true), (16, 1, vec![1_000, 1_000, 500]));
         }
         assert_eq!(burst(&mut backlog, false), (2_516, 0, Vec::new()));
+    }
+
+    #[test]
+    fn waiting_proposal_is_either_withdrawn_or_submitted() {
+        let mut backlog = Backlog::new();
+        let mut tickets = Vec::new();
+        for number in 0..ALONE_MAX + 2 * BATCH_MAX {
+            if let Admitted::First(ticket) | Admitted::Behind(ticket) = backlog.admit(number, true)
+            {
+                tickets.push(ticket);
+            }
+        }
+        assert!(tickets.iter().step_by(2).all(Ticket::claim));
+        let kept = (ALONE_MAX + 1..).step_by(2).take(BATCH_MAX);
+        assert_eq!(backlog.next_batch(), Some(Vec::from_iter(kept)));
+        assert!(!tickets.iter().any(Ticket::claim));
+        assert_eq!(backlog.next_batch(), None);
     }
 }

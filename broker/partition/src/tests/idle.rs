@@ -115,6 +115,31 @@ async fn returning_broker_joins_the_isr_of_many_partitions() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn two_returning_brokers_join_the_isr_of_many_partitions() {
+    let mut image = Image::genesis();
+    image.level = machine::metadata::recovery::LEVEL;
+    let cluster = Cluster::start_on(image, 3, Config::default()).await;
+    let create = Command::CreateTopic {
+        name: "many".to_owned(),
+        id: TopicId(Uuid::new_v4()),
+        assignment: Assignment::Manual(vec![vec![BrokerId(1), BrokerId(2), BrokerId(3)]; 200]),
+        configs: Vec::new(),
+    };
+    cluster.submit(create).await;
+    cluster.fence(2).await;
+    cluster.fence(3).await;
+    cluster.register(2).await;
+    cluster.register(3).await;
+    let mut images = cluster.metadata.watch();
+    let joined = images.wait_for(|image| {
+        let indexes = image.indexes();
+        indexes.partitions.lagging_on(BrokerId(2)) + indexes.partitions.lagging_on(BrokerId(3)) == 0
+    });
+    let joined = tokio::time::timeout(Duration::from_secs(30), joined).await;
+    assert!(joined.is_ok());
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn start_checks_the_end_of_a_log_with_uncommitted_batches() {
     let mut cluster = Cluster::start(2).await;
     let partition = cluster

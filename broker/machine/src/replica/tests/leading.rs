@@ -398,6 +398,45 @@ fn follower_that_heard_before_its_leader_that_it_was_put_out_need_not_say_twice_
 }
 
 #[test]
+fn follower_that_stays_in_sync_need_not_report_again() {
+    let mut r = leader(2, &[1, 2, 3]);
+    let (x, y) = (BrokerId(2), BrokerId(3));
+    assert_eq!(append(&mut r, &[10], 1, 1), []);
+    assert_eq!(r.position_of(x, at(1), 2), []);
+    let shrunk = membership(0, 1, &[1, 2]);
+    assert!(shrunk.keeps_position(x, Epoch(0)));
+    assert!(!shrunk.keeps_position(y, Epoch(0)));
+    assert_eq!(r.assign(shrunk, 3), [done(10)]);
+    assert!(!membership(1, 2, &[1, 2]).keeps_position(x, Epoch(0)));
+}
+
+#[test]
+fn two_followers_join_with_one_change_if_the_first_proposal_is_withdrawn() {
+    let mut r = leader(2, &[1]);
+    let (x, y) = (BrokerId(2), BrokerId(3));
+    assert_eq!(r.position_of(x, at(0), 1), [proposal(0, 0, &[1, 2])]);
+    assert!(!r.proposal_lacks(x, 1));
+    assert!(!r.proposal_lacks(y, 1), "it has not reported");
+    assert_eq!(r.position_of(y, at(0), 2), []);
+    assert!(r.proposal_lacks(y, 2));
+    assert_eq!(r.propose_again(2), Some(proposal(0, 0, &[1, 2, 3])));
+    assert!(!r.proposal_lacks(y, 2));
+    assert_eq!(r.assign(membership(0, 1, &[1, 2, 3]), 3), []);
+}
+
+#[test]
+fn replaced_proposal_holds_the_watermark_for_both_followers() {
+    let mut r = leader(1, &[1]);
+    let (x, y) = (BrokerId(2), BrokerId(3));
+    assert_eq!(r.position_of(x, at(0), 1), [proposal(0, 0, &[1, 2])]);
+    assert_eq!(append(&mut r, &[10], 1, 2), []);
+    assert_eq!(r.position_of(y, at(0), 3), []);
+    assert_eq!(r.propose_again(3), Some(proposal(0, 0, &[1, 2, 3])));
+    assert_eq!(r.position_of(x, at(1), 4), []);
+    assert_eq!(r.position_of(y, at(1), 5), [done(10)]);
+}
+
+#[test]
 fn follower_that_cannot_join_keeps_no_other_out_and_nobody_in() {
     let mut r = leader(2, &[1]);
     let (x, y) = (BrokerId(2), BrokerId(3));
