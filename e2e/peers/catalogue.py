@@ -25,17 +25,12 @@ import targets
 import workloads
 from servers import (Apart, Kafka, KafkaWithRetention, KafkaWithTls, Millrace, MillraceInMemory, MillraceWithAcls, MillraceWithBackup,
                      MillraceWithMqtt, MillraceWithoutAcls, MillraceWithoutBackup, MillraceWithoutChecks, MillraceWithoutLedger,
-                     MillraceWithoutTls, MillraceWithRetention, MillraceWithTls, Rabbit, RabbitWithMqtt, RabbitWithTls, script)
-from turns import Group, Row, Side, rehearse
+                     MillraceWithoutTls, MillraceWithRetention, MillraceWithTls, Mosquitto, Rabbit, RabbitWithMqtt, RabbitWithTls, script)
+from turns import Group, Row
 
 KAFKA, RABBIT, ALONE = (Kafka, Millrace), (Rabbit, Millrace), (Millrace,)
 KAFKA_TLS, RABBIT_TLS = (KafkaWithTls, MillraceWithTls), (RabbitWithTls, MillraceWithTls)
 RABBIT_MQTT = (RabbitWithMqtt, MillraceWithMqtt)
-
-
-def light_load(side: Side, scale: float) -> None:
-    """For three JVMs, which a full load would leave no CPU to compile."""
-    workloads.warm(side.server, scale)
 
 
 def separately(rows: dict[str, Row], servers: tuple[Any, ...], nodes: int, **options: Any) -> list[Group]:
@@ -44,29 +39,31 @@ def separately(rows: dict[str, Row], servers: tuple[Any, ...], nodes: int, **opt
 
 
 APPLICATIONS = [
-    Group({"perf-kafka": kafka_tools.write_and_read}, KAFKA, 1, kept=True, warm=rehearse),
+    Group({"perf-kafka": kafka_tools.write_and_read}, KAFKA, 1, kept=True),
     Group({"perf-classic": rabbit_tools.classic, "perf-paced": rabbit_tools.paced}, RABBIT, 1),
     Group({"perf-quorum": rabbit_tools.quorum}, RABBIT, 3),
     # The peers need minutes for 5,000 objects. Kafka would run out of descriptors with 10,000 partitions.
     *separately({"queue-growth": objects.queues, "topic-growth": objects.topics, "wide": partitions.wide_produce}, ALONE, 3),
 ]
 FEATURES = [
-    Group({"perf-tls-kafka": kafka_tools.write_and_read}, KAFKA_TLS, 1, kept=True, warm=rehearse),
+    Group({"perf-tls-kafka": kafka_tools.write_and_read}, KAFKA_TLS, 1, kept=True),
     Group({"perf-tls-classic": rabbit_tools.classic}, RABBIT_TLS, 1),
-    Group({"perf-transactions": kafka_tools.transactions}, KAFKA, 1, kept=True, warm=rehearse),
+    Group({"perf-transactions": kafka_tools.transactions}, KAFKA, 1, kept=True),
     Group({"perf-schemas": schema_checks.produce}, (MillraceWithoutChecks, Millrace), 1),
 ]
 PRODUCTION = [
-    *separately({"keyed": production.keyed, "drain-topic": production.drain_topic}, KAFKA, 1, kept=True, warm=rehearse),
-    Group({"retention": production.retention}, (KafkaWithRetention, MillraceWithRetention), 1, kept=True, warm=rehearse),
+    *separately({"keyed": production.keyed, "drain-topic": production.drain_topic}, KAFKA, 1, kept=True),
+    Group({"retention": production.retention}, (KafkaWithRetention, MillraceWithRetention), 1, kept=True),
     *separately({f"drain-{kind}": partial(production.drain_queue, kind) for kind in ("classic", "quorum")}, RABBIT, 1),
+    Group({"quiet-quorum": production.quiet_quorum}, RABBIT, 1),
 ]
 METADATA = [
-    Group({"few-topics": objects.few_topics}, KAFKA, 1, kept=True, warm=rehearse),
+    Group({"few-topics": objects.few_topics}, KAFKA, 1, kept=True),
     Group({"few-queues": objects.few_queues}, RABBIT, 1),
 ]
 PROTOCOLS = [
-    *separately({"mqtt-idle": mqtt_rows.idle, "mqtt-fanout": mqtt_rows.fanout}, RABBIT_MQTT, 1),
+    *separately({"mqtt-idle": mqtt_rows.idle, "mqtt-fanout": mqtt_rows.fanout}, (Mosquitto, *RABBIT_MQTT), 1),
+    # Mosquitto has no replicas.
     Group({"mqtt-qos1": mqtt_rows.replicated}, RABBIT_MQTT, 3),
     Group({"amqp10-classic": amqp10_rows.classic}, RABBIT, 1),
     Group({"amqp10-quorum": amqp10_rows.quorum}, RABBIT, 3),
@@ -76,16 +73,16 @@ GROUPS = [
     Group({"ledger": ledgers.rate}, (MillraceWithoutLedger, Millrace), 3),
     Group({"large-ledger": ledgers.growth}, ALONE, 3, once=True),
     Group({"rebalance": moves.there_and_back}, ALONE, moves.NODES),
-    Group({"large-restart": large_cluster.clean_restart}, (MillraceInMemory,), large_cluster.NODES, kept=True),
-    Group(workloads.WARM, KAFKA, 3, kept=True, warm=light_load, has_floor=True),
-    Group(coordinators.WARM, KAFKA, 3, kept=True, warm=light_load),
-    Group(workloads.TLS, KAFKA_TLS, 3, kept=True, warm=light_load),
-    Group({"acls": workloads.acls}, (MillraceWithoutAcls, MillraceWithAcls), 1, kept=True, warm=light_load),
-    Group(workloads.READ, KAFKA, 1, times_start=True, has_floor=True),
-    Group({"idle": workloads.idle}, KAFKA, 1, times_start=True, has_floor=True),
-    Group({"unclean": workloads.unclean}, KAFKA, 1, ratios=False, has_floor=True),
-    Group({"leader-killed": partial(workloads.outages, faults=(("killed", "leader"),))}, KAFKA, 3, kept=True),
-    Group(workloads.HURT, KAFKA, 3, kept=True, ratios=False, has_floor=True),
+    Group({"large-restart": large_cluster.clean_restart}, (MillraceInMemory,), large_cluster.NODES, kept=True, in_series=True),
+    Group(workloads.WARM, KAFKA, 3, kept=True, has_floor=True),
+    Group(coordinators.WARM, KAFKA, 3, kept=True),
+    Group(workloads.TLS, KAFKA_TLS, 3, kept=True),
+    Group({"acls": workloads.acls}, (MillraceWithoutAcls, MillraceWithAcls), 1, kept=True),
+    Group(workloads.READ, KAFKA, 1, kept=True, has_floor=True),
+    Group({"idle": workloads.idle}, KAFKA, 1, cold=True, times_start=True, has_floor=True),
+    Group({"unclean": workloads.unclean}, KAFKA, 1, cold=True, ratios=False, has_floor=True),
+    Group({"leader-killed": partial(workloads.outages, faults=(("killed", "leader"),))}, KAFKA, 3, kept=True, kills=True),
+    Group(workloads.HURT, KAFKA, 3, kept=True, kills=True, ratios=False, has_floor=True),
     *separately({**workloads.APART, "quorum-cut-off": queues.cut_off}, (Apart,), 3, kept=True, has_floor=True),
     Group({"partitions": partitions.partitions}, ALONE, 3, times_start=True, has_floor=True),
     *separately(memory.ROWS, ALONE, 1, times_start=True, has_floor=True),
@@ -105,9 +102,9 @@ def names(groups: list[Group]) -> list[str]:
 
 ROWS = names(GROUPS)
 SETS = {"applications": names(APPLICATIONS), "features": names(FEATURES), "production": names(PRODUCTION), "metadata": names(METADATA),
-        "protocols": names(PROTOCOLS), "targets": list(targets.LINES), "figures": list(figures.LINES)}
+        "protocols": names(PROTOCOLS), "targets": list(targets.LINES), "speed": targets.SPEED, "figures": list(figures.LINES)}
 # Their goals are relative to an older build.
-NEED_OLDER = {"perf-classic", "perf-quorum"}
+NEED_OLDER = {"large-restart"}
 NEED_PERF_TEST = {"perf-classic", "perf-paced", "perf-quorum", "perf-tls-classic"}
 
 

@@ -37,7 +37,8 @@ def produce(server: Any, topic: str, records: int, *flags: object) -> Figures:
     if "--payload-file" not in flags:
         flags += ("--record-size", RECORD_BYTES)
     ran = run(server, "kafka-tool", "producer-perf-test", *client_flags(server, topic, records, "acks=all"), "--throughput", -1, *flags)
-    return figures(records, tool_output.producer(ran.text, records).records_s, ran.broker_cpu_s)
+    produced = tool_output.producer(ran.text, records)
+    return figures(records, produced.records_s, ran.broker_cpu_s) | {"produce p99 ms": produced.p99_ms}
 
 
 def consume(server: Any, topic: str, records: int, *properties: str) -> Figures:

@@ -6,7 +6,7 @@ from typing import Any
 from meter import Meter, resident_mb
 from queues import abench
 from servers import MillraceWithoutLedger
-from table import Rows
+from table import Figures, Rows
 from tool_output import Invalid
 
 QUEUE = ("-type", "quorum", "-queue", "events", "-size", 200, "-window", 3000, "-prefetch", 3000)
@@ -19,9 +19,9 @@ def add_contract(server: Any) -> None:
     server.admin("PUT", "contracts/events", {"consumers": [{"name": "reader", "accepts": [1], "queue": "events"}]})
 
 
-def deliver(server: Any, source: str, events: int) -> float:
-    """Events a second."""
-    return float(abench(server, "both", *QUEUE, "-purge=false", "-events", source, "-records", events, timeout=900)["msgs_s"])
+def deliver(server: Any, source: str, events: int) -> Figures:
+    found = abench(server, "both", *QUEUE, "-purge=false", "-events", source, "-records", events, timeout=900)
+    return {"msg/s": found["msgs_s"], "confirm p99 ms": found["confirm"]["p99_ms"]}
 
 
 def await_receipts(server: Any, count: int) -> None:
@@ -40,10 +40,10 @@ def rate(server: Any, scale: float) -> Rows:
         add_contract(server)
     deliver(server, "warm", warm)
     with Meter(server.pids()) as meter:
-        events_s = deliver(server, "bench", events)
+        found = deliver(server, "bench", events)
     if has_ledger:
         await_receipts(server, warm + events)
-    return {f"Ledger, up to {warm + events:,} receipts, 200 B, 3 replicas": {"msg/s": events_s, "broker CPU us/msg": meter.cpu_s / events * 1e6}}
+    return {f"Ledger, up to {warm + events:,} receipts, 200 B, 3 replicas": found | {"broker CPU us/msg": meter.cpu_s / events * 1e6}}
 
 
 def growth(server: Any, scale: float) -> Rows:
@@ -51,7 +51,7 @@ def growth(server: Any, scale: float) -> Rows:
     events, rates, memory = max(1, int(1_000_000 * scale)), [], []
     add_contract(server)
     for part in range(PARTS):
-        rates.append(deliver(server, f"part-{part}", events))
+        rates.append(deliver(server, f"part-{part}", events)["msg/s"])
         await_receipts(server, (part + 1) * events)
         memory.append(max(resident_mb(pid, "RssAnon") for pid in server.pids()))
     return {f"Large ledger, {PARTS * events:,} receipts, 200 B, 3 replicas": {

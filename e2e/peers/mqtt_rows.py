@@ -24,8 +24,10 @@ def idle(server: Any, scale: float) -> Rows:
         before = own_bytes(server)
         clients.step("grow", FIRST_CLIENTS + count)
         grown = own_bytes(server) - before
-        clients.step("check")
-    return {f"MQTT idle, {count:,} connections with a subscription each": {"KiB each": grown / count / 1024, "anonymous MB added": grown / 2**20}}
+        with Meter(server.pids()) as meter:
+            deliveries = clients.step("check")["deliveries"]
+    return {f"MQTT idle, {count:,} connections with a subscription each":
+            {"KiB each": grown / count / 1024, "anonymous MB added": grown / 2**20, "broker CPU us/delivery": meter.cpu_s / deliveries * 1e6}}
 
 
 def into(server: Any, scale: float, kind: str) -> Figures:

@@ -16,13 +16,13 @@ def create(server, prefix: str, partitions: int) -> float:
     return kbench(server, "topics", *args, timeout=600)["usable_s"]
 
 
-def produce(server, topic: str, records: int) -> tuple[float, float]:
-    """MB/s and broker CPU s/GB."""
+def produce(server, topic: str, records: int) -> tuple[float, float, float]:
+    """MB/s, broker CPU s/GB and the p99 in ms."""
     # The first pass opens files and warms the JIT.
     produced(server, topic, records, 1000, "-timeout", "300s")
     with Meter(server.pids()) as m:
-        rate = produced(server, topic, records, 1000, "-timeout", "300s")["mb_s"]
-    return rate, m.cpu_s / (records * 1000 / 1e9)
+        found = produced(server, topic, records, 1000, "-timeout", "300s")
+    return found["mb_s"], m.cpu_s / (records * 1000 / 1e9), found["ack"]["p99_ms"]
 
 
 def wide_produce(server, scale: float) -> dict:
@@ -31,14 +31,15 @@ def wide_produce(server, scale: float) -> dict:
     server.leaves_data = True
     count, records = max(12, int(10_000 * min(1.0, scale))), int(200_000 * scale)
     create(server, "narrow", 12)
-    narrow, narrow_cpu = produce(server, "narrow-0", records)
+    narrow, narrow_cpu, narrow_p99 = produce(server, "narrow-0", records)
     create(server, "wide", count)
-    wide, wide_cpu = produce(server, "wide-0", records)
+    wide, wide_cpu, wide_p99 = produce(server, "wide-0", records)
     for topic in ("narrow-0", "wide-0"):
         read_back(server, topic, 2 * records)
     row = f"Produce 1 KB RF {server.replicas} into"
-    return {f"{row} 12 partitions": {"MB/s": narrow, "broker CPU s/GB": narrow_cpu},
-            f"{row} {count:,} partitions": {"MB/s": wide, "broker CPU s/GB": wide_cpu, "of the rate into 12": wide / narrow}}
+    return {f"{row} 12 partitions": {"MB/s": narrow, "broker CPU s/GB": narrow_cpu, "produce p99 ms": narrow_p99},
+            f"{row} {count:,} partitions": {"MB/s": wide, "broker CPU s/GB": wide_cpu, "produce p99 ms": wide_p99, "of the rate into 12": wide / narrow,
+                                            "of the p99 into 12": wide_p99 / narrow_p99, "of the CPU time into 12": wide_cpu / narrow_cpu}}
 
 
 def partitions(server, scale: float) -> dict:
@@ -51,13 +52,13 @@ def partitions(server, scale: float) -> dict:
         return max(resident_mb(p) for p in server.pids())
 
     create(server, "narrow", 12)
-    narrow, narrow_cpu = produce(server, "narrow-0", records)
+    narrow, narrow_cpu, _ = produce(server, "narrow-0", records)
     created = create(server, "wide", count)
     time.sleep(SETTLE_S)
     fresh = resident()
     with Meter(server.pids()) as idle:
         time.sleep(IDLE_S)
-    wide, wide_cpu = produce(server, "wide-0", records)
+    wide, wide_cpu, _ = produce(server, "wide-0", records)
     time.sleep(SETTLE_S)
     with Meter(server.pids()) as after:
         time.sleep(IDLE_S)

@@ -86,12 +86,19 @@ def beside(load: Load, work: Callable[[], Any], until: str = "e2e") -> tuple[Any
     return result, window[until]["p99_ms"]
 
 
-def drained(server: Any, load: Load, drain: Callable[[], float]) -> Figures:
+def metered(server: Any, work: Callable[[], Any]) -> tuple[Any, float]:
+    """The result of the work, and the brokers' CPU seconds meanwhile."""
+    with Meter(server.pids()) as meter:
+        result = work()
+    return result, meter.cpu_s
+
+
+def drained(server: Any, load: Load, records: int, drain: Callable[[], float]) -> Figures:
     _, quiet = beside(load, partial(time.sleep, QUIET_S))
     evict(server.dir)
     time.sleep(SETTLE_S)
-    rate, busy = beside(load, drain)
-    return {"msg/s drained": rate, "live p99 ms meanwhile": busy, "live p99 ms before": quiet}
+    (rate, cpu_s), busy = beside(load, partial(metered, server, drain))
+    return {"msg/s drained": rate, "live p99 ms meanwhile": busy, "live p99 ms before": quiet, "broker CPU us/msg drained": cpu_s / records * 1e6}
 
 
 def drain_topic(server: Any, scale: float) -> Rows:
@@ -101,7 +108,7 @@ def drain_topic(server: Any, scale: float) -> Rows:
         produced(server, "backlog", records, 1000)
     load = partial(steady.to_topic, server, server.topic("live"), "-rate", 5000, *LIVE)
     return {f"A topic's backlog of {records:,} x 1 KB beside 5,000/s, one broker":
-            drained(server, load, lambda: read_back(server, "backlog", records)["msgs_s"])}
+            drained(server, load, records, lambda: read_back(server, "backlog", records)["msgs_s"])}
 
 
 def drain_queue(kind: str, server: Any, scale: float) -> Rows:
@@ -116,4 +123,12 @@ def drain_queue(kind: str, server: Any, scale: float) -> Rows:
         return float(found["msgs_s"])
 
     load = partial(steady.to_queue, server, kind, "live", "-rate", 1000, *LIVE)
-    return {f"A {kind} queue's backlog of {records:,} x 1 KB beside 1,000/s, one broker": drained(server, load, drain)}
+    return {f"A {kind} queue's backlog of {records:,} x 1 KB beside 1,000/s, one broker": drained(server, load, records, drain)}
+
+
+def quiet_quorum(server: Any, scale: float) -> Rows:
+    """Nearly every message is alone in the broker, so its latency is the sum of the waits on its way."""
+    rate, seconds = 1000, max(2.0, 20 * scale)
+    load = partial(steady.to_queue, server, "quorum", "live", "-rate", rate, *LIVE)
+    (_, cpu_s), p99 = beside(load, partial(metered, server, partial(time.sleep, seconds)))
+    return {f"A quiet quorum queue at {rate:,}/s, 1 KB, one broker": {"end to end p99 ms": p99, "broker CPU us/msg": cpu_s / (rate * seconds) * 1e6}}

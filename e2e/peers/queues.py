@@ -67,9 +67,11 @@ def copies(server, scale: float) -> dict:
     found, queues = {}, 100
     for size, records in ((100, int(5_000 * scale)), (10_000, int(2_000 * scale))):
         before = written_bytes(server.pids())
-        r = abench(server, "fanout", "-queue", f"copy{size}", "-queues", queues, "-size", size, "-records", records)
+        with Meter(server.pids()) as m:
+            r = abench(server, "fanout", "-queue", f"copy{size}", "-queues", queues, "-size", size, "-records", records)
         each = (written_bytes(server.pids()) - before) / records / queues
-        found[f"A3 fan-out to {queues} queues, {size:,} B"] = {"deliveries/s": r["deliveries_s"], "B to the disk for each copy": each}
+        found[f"A3 fan-out to {queues} queues, {size:,} B"] = {"deliveries/s": r["deliveries_s"], "B to the disk for each copy": each,
+                                                               "broker CPU us/delivery": m.cpu_s / records / queues * 1e6}
     return found
 
 

@@ -52,7 +52,7 @@ def through(server: Any, scale: float, kind: str) -> Figures:
     if not best:
         raise Invalid(f"nothing was delivered in {WARM_S} s")
     delivered, cpu_us = deliver(server, kind, "measured", max(1, int(best * MEASURED_S * scale)))
-    return {"msg/s": delivered.received_s, "broker CPU us/msg": cpu_us}
+    return {"msg/s": delivered.received_s, "broker CPU us/msg": cpu_us, "confirm p99 ms, whole run": delivered.confirm_p99_ms}
 
 
 def classic(server: Any, scale: float) -> Rows:

@@ -1,4 +1,4 @@
-"""The three servers of a comparison, each started on loopback in a folder of its own and stopped whole."""
+"""The servers of a comparison, each started on loopback in a folder of its own and stopped whole."""
 
 import contextlib
 import functools
@@ -17,15 +17,13 @@ import time
 import urllib.parse
 import uuid
 
-from meter import thread_seconds
-
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
 sys.path.append(os.path.join(ROOT, "e2e"))
 from lib import program
 from lib.cluster import Local, Standalone
 from lib.cluster.isolated import Brokers
-from lib.ports import free_offset
+from lib.ports import HOST, free_offset, free_port, is_listening
 from lib.servers import object_stores
 from lib.wait import until
 
@@ -97,12 +95,6 @@ class Server:
     def client_env(self) -> dict:
         return {"KBENCH_CA": self.ca}
 
-    def compiles(self) -> bool:
-        """Whether it is busy making itself faster: Kafka's JIT takes most of the machine for minutes."""
-        before = thread_seconds(self.pids(), "C2 Compiler")
-        time.sleep(1)
-        return thread_seconds(self.pids(), "C2 Compiler") - before > 0.1
-
     def topic(self, name: str) -> str:
         """One of its own for each turn."""
         return f"{name}-{self.turn}"
@@ -136,6 +128,7 @@ class Server:
 
 class Kafka(Server):
     name = "Kafka 4.4"
+    is_jvm = True
     # It waits 9 s.
     patience_s = 14
 
@@ -243,6 +236,38 @@ class RabbitWithMqtt(Rabbit):
         return seconds
 
 
+class Mosquitto:
+    """The Mosquitto of the MQTT suite. It has no clusters, and accepts every login."""
+
+    name = "Mosquitto"
+
+    def __init__(self, work: str, nodes: int):
+        self.dir, self.nodes = pathlib.Path(work, "mosquitto"), nodes
+        self.process: subprocess.Popen | None = None
+
+    def start(self) -> float:
+        clients = subprocess.run([os.path.join(ROOT, "e2e/lib/servers/mosquitto")], stdout=subprocess.PIPE, text=True, check=True).stdout.strip()
+        self.dir.mkdir(exist_ok=True)
+        port, config = free_port(), self.dir / "mosquitto.conf"
+        # The other servers set TCP_NODELAY by default.
+        config.write_text(f"listener {port} {HOST}\nallow_anonymous true\nset_tcp_nodelay true\nconnection_messages false\nlog_type error\n")
+        began = time.monotonic()
+        self.process = subprocess.Popen([pathlib.Path(clients).with_name("sbin") / "mosquitto", "-c", config], preexec_fn=program.limit_open_files)
+        until("Mosquitto", lambda: self.process.poll() is not None or is_listening(port))
+        if self.process.returncode is not None:
+            raise RuntimeError(f"mosquitto exited with status {self.process.returncode}")
+        self.mqtt = f"{HOST}:{port}"
+        return time.monotonic() - began
+
+    def pids(self) -> list[int]:
+        return [self.process.pid]
+
+    def stop(self) -> None:
+        if self.process:
+            self.process.kill()
+            self.process.wait()
+
+
 class Ours(Server):
     """Millrace as a cluster of e2e/lib. Each start has a new folder and free ports."""
 
@@ -325,16 +350,6 @@ class Millrace(Ours):
         return time.monotonic() - began
 
 
-class OlderMillrace(Millrace):
-    """Another build, as a third side of a comparison."""
-
-    name = "Millrace, older"
-
-    def __init__(self, work: str, nodes: int, program: str):
-        super().__init__(work, nodes)
-        self.binary = program
-
-
 class MillraceWithoutChecks(Millrace):
     """The side of the row `perf-schemas` whose topics check no schema."""
 
@@ -388,7 +403,7 @@ class MillraceWithMqtt(FromProperties):
 
 
 class MillraceInMemory(FromProperties):
-    """Its data is on tmpfs, whatever the work folder is. It has no other side to make room for, so it is never paused."""
+    """Its data is on tmpfs, whatever the work folder is. No other side runs at the same time, so it is never paused."""
 
     def __init__(self, work: str, nodes: int):
         super().__init__("/dev/shm", nodes)

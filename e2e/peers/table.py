@@ -10,8 +10,10 @@ from goals import begins_with, figure, verdict
 Figures = dict[str, float]
 Rows = dict[str, Figures]
 
-# Sides of the samples. Any other side is the peer, and no row has two peers.
-OURS, OLDER, FLOOR = "Millrace", "Millrace, older", "floor"
+# Sides of the samples. Any other side is the peer that the goals refer to, and no row has two of those.
+OURS, OLDER, FLOOR, MOSQUITTO = "Millrace", "Millrace, older", "floor", "Mosquitto"
+# The sides with columns of their own, and their headings.
+FURTHER = {MOSQUITTO: MOSQUITTO, OLDER: "older"}
 
 
 class Sample(NamedTuple):
@@ -24,7 +26,7 @@ class Sample(NamedTuple):
 
 
 def lines(samples: Iterable[Sample], with_ranges: bool = False) -> Iterator[str]:
-    """The columns of an older build appear only if it has samples."""
+    """The columns of Mosquitto or of an older build appear only if it has samples."""
     values: dict[tuple[str, str], dict[str, list[float]]] = {}
     steals: dict[tuple[str, str], list[float]] = {}
     for row, unit, side, value, steal in samples:
@@ -32,23 +34,26 @@ def lines(samples: Iterable[Sample], with_ranges: bool = False) -> Iterator[str]
         if steal is not None:
             steals.setdefault((row, unit), []).append(steal)
     floors = {key: statistics.median(sides.pop(FLOOR)) for key, sides in values.items() if FLOOR in sides}
-    has_older = any(OLDER in sides for sides in values.values())
-    header = ["workload", "", "Millrace", "peer", "ratio", *["older", "ratio to older"] * has_older, "goal", "floor", "samples", "steal %"]
+    further = [side for side in FURTHER if any(side in sides for sides in values.values())]
+    headings = [heading for side in further for heading in (FURTHER[side], f"ratio to {FURTHER[side]}")]
+    header = ["workload", "", "Millrace", "peer", "ratio", *headings, "goal", "floor", "samples", "steal %"]
     yield f"| {' | '.join(header)} |"
     yield "|---" * len(header) + "|"
     for (row, unit), sides in values.items():
-        ours, older = sides.pop(OURS, []), sides.pop(OLDER, [])
+        ours, others = sides.pop(OURS, []), {side: sides.pop(side, []) for side in further}
         if not ours:
             continue
         peer: list[float] = next(iter(sides.values()), [])
         own = figure(row, ours)
         cells = [row, unit, summary(row, ours, with_ranges)]
-        for other in (peer, older) if has_older else (peer,):
+        for other in (peer, *others.values()):
             cells += [summary(row, other, with_ranges), shown(own / figure(row, other)) if other and figure(row, other) else ""]
+        floor = next((value for (words, of), value in floors.items() if of == unit and begins_with(row, words)), None)
+        of_peer, of_older = (figure(row, other) if other else None for other in (peer, others.get(OLDER)))
         cells += [
-            verdict(row, unit, own, *(figure(row, other) if other else None for other in (peer, older))),
-            next((shown(value) for (words, of), value in floors.items() if of == unit and begins_with(row, words)), ""),
-            " / ".join(str(len(side)) for side in ((ours, peer, older) if older else (ours, peer))),
+            verdict(row, unit, own, of_peer, of_older, floor),
+            "" if floor is None else shown(floor),
+            " / ".join(str(len(side)) for side in (ours, peer, *filter(None, others.values()))),
             f"{max(steals[row, unit]):.0f}" if (row, unit) in steals else "",
         ]
         yield f"| {' | '.join(cells)} |"

@@ -1,6 +1,6 @@
 import unittest
 
-from table import OLDER, OURS, Sample, lines
+from table import FLOOR, MOSQUITTO, OLDER, OURS, Sample, lines
 
 
 def cells(row: str, unit: str, sides: dict[str, list[float]], with_ranges: bool = False) -> dict[str, str]:
@@ -17,11 +17,19 @@ class Table(unittest.TestCase):
 
     def test_the_older_build_is_not_taken_for_the_peer(self) -> None:
         found = cells("PerfTest classic, 1 KB", "broker CPU us/msg", {OLDER: [18], "RabbitMQ": [100], OURS: [10]})
-        self.assertEqual((found["ratio"], found["ratio to older"], found["goal"]), ("0.1", "0.556", "<= 0.5x older **short**"))
+        self.assertEqual((found["ratio"], found["ratio to older"], found["goal"]), ("0.1", "0.556", "<= 0.08x **short**"))
 
     def test_a_goal_without_its_other_side_is_not_called_met(self) -> None:
-        found = cells("PerfTest quorum, 1 KB", "broker CPU us/msg", {"RabbitMQ": [100], OURS: [10]})
-        self.assertEqual(found["goal"], "<= 0.5x older, not measured")
+        found = cells("Restart of three brokers", "s to stop", {OURS: [10]})
+        self.assertEqual(found["goal"], "<= 0.333x older, not measured")
+
+    def test_mosquitto_has_its_own_columns_and_is_not_taken_for_the_peer(self) -> None:
+        found = cells("MQTT idle, 15,000", "anonymous MB added", {MOSQUITTO: [10], "RabbitMQ": [400], OURS: [40]})
+        self.assertEqual((found["ratio"], found["ratio to Mosquitto"], found["goal"]), ("0.1", "4", "<= 0.333x"))
+
+    def test_a_goal_can_refer_to_the_floor(self) -> None:
+        found = cells("W1 produce", "broker CPU s/GB", {FLOOR: [1], "Kafka": [40], OURS: [4]})
+        self.assertEqual((found["floor"], found["goal"]), ("1", "<= 3x floor **short**"))
 
     def test_ranges_show_the_extreme_samples(self) -> None:
         found = cells("One by one, topics", "times the time", {OURS: [11, 9, 14]}, with_ranges=True)

@@ -2,6 +2,8 @@ import collections
 import unittest
 from unittest import mock
 
+import catalogue
+import warm_up
 from turns import Group, Side, Turns
 
 
@@ -49,3 +51,48 @@ class Samples(unittest.TestCase):
     def test_a_group_that_runs_once_has_one_sample_on_each_side(self) -> None:
         counts, _ = self.measure({"a": lambda *_: {"a": {"s": 1.0}}}, once=True)
         self.assertEqual(counts, {("a", "peer"): 1, ("a", "Millrace"): 1})
+
+    def test_sides_in_series_never_run_at_once(self) -> None:
+        self.ours.start.side_effect = self.peer.stop.assert_called_once
+        counts, failures = self.measure({"a": lambda *_: {"a": {"s": 1.0}}}, kept=True, in_series=True)
+        self.assertEqual((counts, failures), ({("a", "peer"): 3, ("a", "Millrace"): 3}, []))
+
+
+@mock.patch("sys.stderr", mock.Mock())
+@mock.patch("os.sync", mock.Mock())
+class WarmUp(unittest.TestCase):
+    def measure(self, compiling_passes, nodes=1, **options):
+        """What each side did in two rounds, and the failures. A pass takes a CPU second, and the peer compiles during its first ones."""
+        peer, ours, done = server("peer"), server("Millrace"), {"peer": [], "Millrace": []}
+        for made in (peer, ours):
+            made.is_jvm, made.turn, made.pids.return_value = made is peer, 0, [made.name]
+
+        def row(made, _):
+            done[made.name].append("row")
+            return {}
+
+        turns, rows = Turns(2, 1.0, lambda _: None), {"a": row}
+        with (mock.patch("turns.light_load", lambda made: done[made.name].append("light")),
+              mock.patch("meter.cpu_seconds", lambda name: len(done[name])),
+              mock.patch("warm_up.thread_seconds", lambda pids, _: min(len(done["peer"]), compiling_passes) * (pids == ["peer"]))):
+            turns.measure(Group(rows, (peer, ours), nodes, **options), [Side(peer, rows), Side(ours, rows)])
+        return done["peer"], done["Millrace"], turns.failures
+
+    def test_a_jvm_rehearses_until_a_pass_compiles_little_and_the_other_side_once(self):
+        self.assertEqual(self.measure(2, kept=True), (["row"] * (3 + 2), ["row"] * (1 + 2), []))
+
+    def test_three_jvms_get_a_light_load_before_they_rehearse(self):
+        self.assertEqual(self.measure(1, nodes=3, kept=True), (["light"] * 2 + ["row"] * (1 + 2), ["row"] * (1 + 2), []))
+
+    def test_a_new_or_killed_jvm_is_warmed_in_every_turn(self):
+        for options in ({}, {"kept": True, "kills": True}):
+            self.assertEqual(self.measure(1, **options), (["light", "light", "row", "light", "row"], ["row"] * 2, []))
+
+    def test_a_jvm_that_stays_cold_fails_the_run(self):
+        peer, _, [failure] = self.measure(100, kept=True)
+        self.assertEqual(len(peer), warm_up.PASSES_MAX + 2)
+        self.assertIn("a on peer: the JVM did not get warm", failure)
+
+    def test_only_the_rows_of_a_start_measure_a_cold_kafka(self):
+        with_kafka = [group for group in catalogue.GROUPS if issubclass(group.servers[0], catalogue.Kafka)]
+        self.assertEqual(catalogue.names([group for group in with_kafka if not group.warms]), ["idle", "unclean"])

@@ -5,17 +5,15 @@ import os
 import sys
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
+from functools import partial
 from typing import Any
 
 from host import Steal
-from meter import Meter, thread_seconds
 from table import OURS, Rows, Sample
+from warm_up import warm
+from workloads import light_load
 
 Row = Callable[[Any, float], Rows]
-
-# A JVM counts as warm once its optimising compiler takes less than this share of its CPU time in a pass.
-COMPILER_SHARE_MAX = 0.1
-WARM_PASSES_MAX = 4
 
 
 @dataclass(frozen=True)
@@ -36,33 +34,35 @@ class Group:
     kept: bool = False
     # The goals are ratios. Otherwise the peer has a single turn.
     ratios: bool = True
-    # Prepares a kept server.
-    warm: Callable[[Side, float], None] | None = None
+    # The rows measure a broker that has just started, so a JVM is not warmed up.
+    cold: bool = False
+    # The rows kill brokers, so a JVM is cold again after each turn.
+    kills: bool = False
     # The time that a new server needs to start is a sample too.
     times_start: bool = False
     # floors.py has figures for these rows.
     has_floor: bool = False
     # A sample takes minutes, so `compare` takes only one.
     once: bool = False
+    # Kept servers that cannot share the machine. Each side has all its rounds before the next one starts.
+    in_series: bool = False
+
+    @property
+    def warms(self) -> bool:
+        return not self.cold and any(map(is_jvm, self.servers))
+
+    @property
+    def rehearses(self) -> bool:
+        """Whether one warm-up lasts for all rounds."""
+        return self.kept and not self.kills
+
+
+def is_jvm(server: Any) -> bool:
+    return bool(getattr(server, "is_jvm", False))
 
 
 def say(text: str) -> None:
     print(text, file=sys.stderr, flush=True)
-
-
-def rehearse(side: Side, scale: float) -> None:
-    """Runs the rows without taking samples: once, and again while a JIT compiler is busy with their code."""
-    server = side.server
-    for number in range(WARM_PASSES_MAX):
-        before = thread_seconds(server.pids(), "C2 Compiler")
-        with Meter(server.pids()) as meter:
-            for row in side.rows.values():
-                row(server, scale)
-        server.turn += 1
-        share = (thread_seconds(server.pids(), "C2 Compiler") - before) / max(meter.cpu_s, 0.01)
-        say(f"  {server.name}: warm-up {number + 1}, {share:.0%} of its CPU time in the JIT compiler")
-        if share < COMPILER_SHARE_MAX:
-            return
 
 
 class Turns:
@@ -73,17 +73,39 @@ class Turns:
         self.failures: list[str] = []
 
     def measure(self, group: Group, sides: list[Side]) -> None:
+        for together in [[side] for side in sides] if group.in_series else [sides]:
+            self.alternate(group, together)
+
+    def alternate(self, group: Group, sides: list[Side]) -> None:
         with self.reporting(", ".join(group.rows)), contextlib.ExitStack() as running:
             for side in sides if group.kept else ():
                 running.callback(side.server.stop)
                 side.server.start()
-                if group.warm:
-                    group.warm(side, self.scale)
+                if group.warms and group.rehearses:
+                    self.warm_up(group, side)
                 side.server.pause()
             rounds = 1 if group.once else self.rounds
             for number in range(rounds):
                 say(f"{', '.join(group.rows)}: round {number + 1} of {rounds}")
                 self.round(group, [side for side in sides if group.ratios or number == 0 or side.server.name.startswith(OURS)])
+
+    def warm_up(self, group: Group, side: Side) -> None:
+        """A peer that stays cold is still measured, but the run fails."""
+        server, is_warm = side.server, True
+        # Under a full load, several JVMs have no CPU left to compile.
+        if is_jvm(server) and (group.nodes > 1 or not group.rehearses):
+            is_warm = warm(server.name, server.pids(), partial(light_load, server))
+        if group.rehearses:
+            is_warm = warm(server.name, server.pids(), partial(self.rehearse, side))
+        if not is_warm:
+            self.failures.append(f"{', '.join(side.rows)} on {server.name}: the JVM did not get warm, so its samples in the table understate it")
+            say(f"  COLD {self.failures[-1]}")
+
+    def rehearse(self, side: Side) -> None:
+        for name, row in side.rows.items():
+            with self.reporting(f"the warm-up of {name} on {side.server.name}"):
+                row(side.server, self.scale)
+        side.server.turn += 1
 
     def round(self, group: Group, sides: list[Side]) -> None:
         starts: list[Sample] = []
@@ -93,6 +115,8 @@ class Turns:
             with self.reporting(f"{', '.join(side.rows)} on {server.name}"), turn(group, server) as start_s:
                 if group.times_start:
                     starts.append(Sample(f"X2 start to first produce, nodes: {server.nodes}", "s", server.name, start_s, None))
+                if group.warms and not group.rehearses:
+                    self.warm_up(group, side)
                 for name, row in side.rows.items():
                     with self.reporting(f"{name} on {server.name}"):
                         taken[name].append(self.take(server, row))

@@ -12,8 +12,6 @@ import time
 from meter import Meter, resident_mb
 from servers import last_json, script
 
-# How often a server that compiles itself is given more to do before it is measured.
-WARMING_MAX = 15
 # Groups that read along, and records a second for so many.
 FANOUT = ((1, 20_000), (10, 10_000), (50, 2_000))
 
@@ -25,15 +23,10 @@ def kbench(server, mode: str, *args: str, timeout: float = 300) -> dict:
     return found
 
 
-def warm(server, scale: float) -> None:
-    """As much of everything as it takes, at a rate that leaves the processors to the compiler."""
-    produced(server, "warm", int(200_000 * scale), 1000)
-    for _ in range(WARMING_MAX):
-        for size in ("100", "1000"):
-            kbench(server, "latency", "-topic", "warm", "-rf", str(server.replicas), "-size", size, "-rate", "1500",
-                   "-duration", "5s")
-        if not server.compiles():
-            return
+def light_load(server) -> None:
+    """Writes and reads at a rate that leaves the processors to a JIT compiler."""
+    for size in ("100", "1000"):
+        kbench(server, "latency", "-topic", "warm", "-rf", str(server.replicas), "-size", size, "-rate", "1500", "-duration", "15s")
 
 
 def produced(server, topic: str, records: int, size: int, *more: str) -> dict:
@@ -55,7 +48,7 @@ def producing(server, name: str, records: int, size: int, *more: str) -> dict:
     with Meter(server.pids()) as m:
         r = produced(server, server.topic(name), records, size, *more)
     return {"MB/s": r["mb_s"], "records/s": r["msgs_s"], "broker CPU s/GB": m.cpu_s / (records * size / 1e9),
-            "broker CPU s/M records": m.cpu_s / (records / 1e6)}
+            "broker CPU s/M records": m.cpu_s / (records / 1e6), "produce p99 ms": r["ack"]["p99_ms"]}
 
 
 def produce(server, scale: float) -> dict:
@@ -129,7 +122,8 @@ def fill(server, topic: str, gb: float) -> None:
 
 def catch_up(server, scale: float) -> dict:
     """4 GB of old records are read from the disk while 20 MB/s are produced to another topic."""
-    fill(server, "w6-old", 4 * scale)
+    if server.turn == 0:
+        fill(server, "w6-old", 4 * scale)
     # Once from memory: the read path is warm then.
     kbench(server, "consume", "-topic", "w6-old", "-timeout", "300s")
     args = ["-topic", "w6-new", "-rf", "1", "-rate", "20000"]
@@ -207,5 +201,5 @@ TLS = {"tls-produce": tls_produce, "tls-fanout": tls_fanout}
 # By themselves: a broker that was killed is cold again.
 HURT = {"outages": outages}
 APART = {"cut-off": outages}
-# Of a broker that was just started.
+# On one broker.
 READ = {"catch-up": catch_up}

@@ -26,7 +26,6 @@ ROWS = {
 }
 SIZES = {
     "rounds": (3, "unused, mirror, shovel: samples for each side"),
-    "warm-ups": (2, "mirror: rounds before the first sample"),
     "backlog-mb": (400, "mirror: the size of the topic; unused: a sample produces as much"),
     "messages": (60_000, "unused, shovel: the messages of a sample"),
     "partitions": (5000, "lag: partitions of the topic"),

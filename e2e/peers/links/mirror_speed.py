@@ -18,6 +18,7 @@ from lib.servers.peers import PEERS, Server, kafka_java, output
 from lib.wait import DEADLINE_S, until
 from rig import RECORDS_PER_MB, Line, kbench, result, running
 from sides import Figures, Samples, Usage, kafka, release_jvm, serving
+from warm_up import warm
 
 TOPIC, PARTITIONS = "backlog", 12
 BYTES = "org.apache.kafka.connect.converters.ByteArrayConverter"
@@ -114,9 +115,11 @@ def row(sizes: argparse.Namespace) -> Iterator[Line]:
     with kafka() as source, kafka() as target, serving(MirrorMaker(source, target)) as maker:
         result(kbench(source, "produce", "-topic", TOPIC, "-partitions", PARTITIONS, "-records", sizes.backlog_mb * RECORDS_PER_MB))
         sides = partial(linked, source, sizes.backlog_mb), partial(mirrored, maker, sizes.backlog_mb)
-        Samples(sizes.warm_ups, *sides)
+        jvms = [process.pid for server in (source, target, maker) for process in server.processes]
+        is_warm = warm("MirrorMaker 2", jvms, partial(Samples, 1, *sides))
         samples = Samples(sizes.rounds, *sides)
     yield Line("MB for each CPU second: a link, and MirrorMaker 2 with its target", samples.shown("whole"), "3 times", samples.ratio("whole") >= 3)
     yield Line("The same without the CPU time of MirrorMaker 2's target", samples.shown("alone"))
     yield Line("MB/s: a link, and MirrorMaker 2", samples.shown("rate"))
     yield Line("The source's CPU for a copied GB, s", samples.shown("source", 1))
+    assert is_warm, "the JVMs did not get warm, so the figures understate MirrorMaker 2"
