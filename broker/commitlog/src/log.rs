@@ -197,6 +197,9 @@ impl Log {
         if !self.active.is_made() {
             return Ok(None);
         }
+        // Only a real change gets a new number. A repeated request keeps its number, so the first sync that runs
+        // writes the file and the later ones skip it.
+        self.epoch_changes += u64::from(self.dirty_epochs);
         self.ask_again();
         if self.dirty.is_empty() && !self.dirty_directory && !self.dirty_epochs {
             return Ok(None);
@@ -220,10 +223,8 @@ impl Log {
         let bytes = std::mem::take(&mut self.unsynced_bytes);
         let shared = self.shared().clone();
         let generation = shared.lock_synced().generation;
-        let epochs = std::mem::take(&mut self.dirty_epochs).then(|| {
-            self.epoch_changes += 1;
-            (self.epoch_changes, shared.epochs().clone())
-        });
+        let epochs = std::mem::take(&mut self.dirty_epochs)
+            .then(|| (self.epoch_changes, shared.epochs().clone()));
         self.asked = Asked {
             segments: std::mem::take(&mut self.dirty),
             directory: std::mem::take(&mut self.dirty_directory)

@@ -372,6 +372,34 @@ mod tests {
     }
 
     #[test]
+    fn overlapping_syncs_write_each_change_of_the_epochs_once() {
+        let dir = tempfile::tempdir().unwrap();
+        let (mut log, mut running, disk) = under_way(dir.path());
+        let path = dir.path().join(files::EPOCHS);
+        let temporary = path.with_extension("tmp");
+        let mut writes = Vec::new();
+        for (offset, epoch) in [(21, 0), (22, 0), (23, 1), (24, 1), (25, 1), (26, 1)] {
+            log.append(&[one(offset, epoch, 1)]).unwrap();
+            let next = log.begin_sync().unwrap().unwrap();
+            running.run().unwrap();
+            running = next;
+            writes.push(disk.0.lock().unwrap().remove(&temporary).is_some());
+        }
+        assert_eq!(writes, [true, false, false, true, false, false]);
+        assert_eq!(Epochs::load(&path).unwrap().latest(), Some(Epoch(1)));
+    }
+
+    #[test]
+    fn next_sync_writes_the_epochs_of_a_sync_that_never_ran() {
+        let dir = tempfile::tempdir().unwrap();
+        let (mut log, never_run, _disk) = under_way(dir.path());
+        drop(never_run);
+        log.sync().unwrap();
+        let stored = Epochs::load(&dir.path().join(files::EPOCHS)).unwrap();
+        assert_eq!(stored.latest(), Some(Epoch(0)));
+    }
+
+    #[test]
     fn epochs_are_written_by_one_sync_at_a_time() {
         let dir = tempfile::tempdir().unwrap();
         let mut log = Log::open(dir.path(), Config::default()).unwrap().0;
