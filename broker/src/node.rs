@@ -359,8 +359,11 @@ impl Node {
         }
     }
 
-    /// Hands leaderships over, so that the stop is no failure.
+    /// Hands leaderships over, so that the stop is no failure. [`Self::stop`] must follow.
     pub async fn drain(&self) {
+        if let Some(serving) = self.serving.lock().await.as_ref() {
+            serving.announce_drain();
+        }
         let registration = self.registration.borrow().clone();
         let leave = async {
             if let Some(registration) = registration {

@@ -369,8 +369,7 @@ impl Driver {
         settings: Arc<Settings>,
         now_ms: i64,
     ) {
-        // To the cluster this is a broker that has stopped before it saw the image.
-        if self.mailbox.is_stopping() && self.hosted.contains_key(&partition) {
+        if self.skips_assignment(partition) {
             return;
         }
         if self.still_gives_up(partition, &membership, &settings, now_ms) {

@@ -278,6 +278,14 @@ impl Partitions {
         self.tuner.clone()
     }
 
+    /// The broker's drain and [`Self::stop`] must follow. Until then only the replicas that serve clients follow new
+    /// images, and none begins to fetch from another leader.
+    pub fn announce_drain(&self) {
+        for driver in &self.drivers {
+            driver.announce_drain();
+        }
+    }
+
     /// [`Self::stop`] must follow. Until then the replicas serve in their present roles, and follow no new image.
     pub fn announce_stop(&self) {
         for following in self.following.lock().drain(..) {

@@ -11,6 +11,7 @@ mod moves;
 mod nearby;
 mod oversized;
 mod replicated;
+mod restart;
 mod stuck;
 mod tiered_reads;
 mod tiering;

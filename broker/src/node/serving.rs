@@ -135,6 +135,11 @@ impl Serving {
         Ok((serving, bootstrap))
     }
 
+    /// See [`Partitions::announce_drain`].
+    pub(super) fn announce_drain(&self) {
+        self.partitions.announce_drain();
+    }
+
     /// Ends the connections, then what stands behind them, everything written and synced. False when
     /// a log was not closed cleanly.
     pub(super) async fn stop(mut self) -> bool {

@@ -3,9 +3,22 @@
 
 use std::sync::atomic::Ordering;
 
+use model::TopicPartition;
+
 use super::{Driver, Hosted};
 
 impl Driver {
+    /// To the cluster, a broker that skips an assignment has stopped before it saw that image. During a drain, a replica
+    /// that serves clients still has to learn when to send them elsewhere.
+    pub(super) fn skips_assignment(&self, partition: TopicPartition) -> bool {
+        let is_stopping = self.mailbox.is_stopping();
+        if !is_stopping && !self.mailbox.is_draining() {
+            return false;
+        }
+        let hosted = self.hosted.get(&partition);
+        hosted.is_some_and(|hosted| is_stopping || !hosted.serves_clients())
+    }
+
     /// Whether all logs were left as a start after a clean shutdown needs them.
     pub(super) fn close(&mut self) -> bool {
         let context = self.context.clone();
@@ -43,6 +56,10 @@ impl Driver {
 }
 
 impl Hosted {
+    fn serves_clients(&self) -> bool {
+        self.local.machine().is_leading() || self.shared.nearby.is_read()
+    }
+
     /// Such a log gets no summary, so that the next start checks its end.
     fn is_known_damaged(&self) -> bool {
         self.shared.suspected.load(Ordering::Acquire) || !self.scrubbing.told.is_empty()

@@ -127,7 +127,11 @@ impl Hosted {
 
     /// Fetches from the leader, or stops.
     fn follow(&mut self) {
-        let wanted = self.local.followed();
+        let mut wanted = self.local.followed();
+        // A draining broker cannot join an ISR, so a new leader has no use for its position.
+        if wanted != self.following && self.shared.mailbox.is_draining() {
+            wanted = None;
+        }
         if let Some(before) = self.following
             && wanted != Some(before)
         {

@@ -185,6 +185,8 @@ struct Queue {
     filled: Condvar,
     /// Pieces of work that the driver has begun. Each sync that ends begins another one.
     steps: AtomicU64,
+    /// See [`Mailbox::announce_drain`].
+    is_draining: AtomicBool,
     /// See [`Mailbox::announce_stop`].
     is_stopping: AtomicBool,
 }
@@ -224,6 +226,15 @@ impl Mailbox {
 
     pub(crate) fn is(&self, other: &Self) -> bool {
         Arc::ptr_eq(&self.0, &other.0)
+    }
+
+    /// See [`crate::Partitions::announce_drain`].
+    pub(crate) fn announce_drain(&self) {
+        self.0.is_draining.store(true, Ordering::Relaxed);
+    }
+
+    pub(super) fn is_draining(&self) -> bool {
+        self.0.is_draining.load(Ordering::Relaxed)
     }
 
     /// [`Job::Stop`] follows. The driver learns of it before it has come to that job.
