@@ -321,16 +321,17 @@ impl Follower {
             }
         }
         let ids = named.iter().filter_map(|name| image.topic_names.get(name));
-        // The replicas of a new topic were assigned with these settings.
-        let known = ids.filter(|id| self.told.topics.contains_key(*id));
-        let named = known.filter_map(|id| image.topics.get(id));
+        let named = ids.filter_map(|id| image.topics.get(id));
         let topics: Vec<&Arc<Topic>> = if all {
             image.topics.values().collect()
         } else {
             named.collect()
         };
         for topic in topics {
-            self.assign_all(image, topic);
+            // The replicas of a new topic were assigned with these settings. At a start, every topic is new.
+            if self.told.topics.contains_key(&topic.id) {
+                self.assign_all(image, topic);
+            }
         }
     }
 

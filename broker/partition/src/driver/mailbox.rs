@@ -260,6 +260,11 @@ impl Mailbox {
         std::mem::take(&mut state.jobs)
     }
 
+    #[cfg(test)]
+    pub(crate) fn waiting_jobs(&self) -> usize {
+        self.0.state.lock().jobs.len()
+    }
+
     pub(super) fn count_step(&self) {
         self.0.steps.fetch_add(1, Ordering::Relaxed);
     }

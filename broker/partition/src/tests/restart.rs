@@ -60,3 +60,27 @@ async fn draining_follower_sends_its_readers_back_to_the_leader() {
     cluster.until(2, partition, |s| s.isr.len() == 2).await;
     assert!(follower.check_serves(true, None).is_err());
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn first_image_assigns_each_replica_once() {
+    let cluster = Cluster::start(1).await;
+    for id in 1..=3 {
+        topic(&cluster, id, &[1]).await;
+    }
+    let mut image = Image::clone(&cluster.metadata.image());
+    let driver = Mailbox::default();
+    let mut follower = roster::Follower {
+        this: BrokerId(1),
+        drivers: vec![driver.clone()],
+        file: BTreeMap::new(),
+        throttles: Arc::new(peers::Throttles::new(1, cluster.metadata.background())),
+        told: Image::default(),
+        guarded: Default::default(),
+    };
+    image.in_sync_default = Some(1);
+    follower.follow(&image);
+    assert_eq!(driver.waiting_jobs(), 3);
+    image.in_sync_default = Some(2);
+    follower.follow(&image);
+    assert_eq!(driver.waiting_jobs(), 6, "a new default reaches them all");
+}
