@@ -443,8 +443,8 @@ impl Hosted {
             leader: m.leader,
             leader_epoch: m.leader_epoch,
             partition_epoch: m.partition_epoch,
-            replicas: m.replicas.clone(),
-            isr: m.in_sync.clone(),
+            replicas: Vec::new(),
+            isr: Vec::new(),
             in_sync: m.in_sync.contains(&self.context.this),
             min_isr: machine.required(),
             high_watermark: machine.high_watermark(),
@@ -465,7 +465,13 @@ impl Hosted {
             leader_epoch: snapshot.leader_epoch,
             leading,
         };
-        let before = std::mem::replace(&mut *self.shared.snapshot.write(), snapshot);
+        let mut shown = self.shared.snapshot.write();
+        let before = std::mem::replace(&mut *shown, snapshot);
+        // The lists keep their memory: each job of a replica ends here.
+        (shown.replicas, shown.isr) = (before.replicas, before.isr);
+        shown.replicas.clone_from(&m.replicas);
+        shown.isr.clone_from(&m.in_sync);
+        drop(shown);
         if before.partition_epoch != m.partition_epoch {
             self.shared.nearby.starts_changed.notify_waiters();
         }

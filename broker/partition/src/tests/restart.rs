@@ -84,3 +84,15 @@ async fn first_image_assigns_each_replica_once() {
     follower.follow(&image);
     assert_eq!(driver.waiting_jobs(), 6, "a new default reaches them all");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn assignment_allocates_no_new_lists_for_the_handles() {
+    let cluster = Cluster::start(3).await;
+    let partition = topic(&cluster, 1, &[1, 2, 3]).await;
+    let leader = cluster.handle(1, partition);
+    let capacity = || leader.0.snapshot.read().isr.capacity();
+    let before = capacity();
+    cluster.fence(3).await;
+    cluster.until(1, partition, |s| s.isr.len() == 2).await;
+    assert_eq!(capacity(), before, "a new list would have room for two");
+}
