@@ -233,7 +233,8 @@ fn forget(image: &mut Image, id: BrokerId, keeps: Keeps) {
 pub(super) fn elect_for_leaderless(image: &mut Image) {
     for id in image.update_indexes().partitions.leaderless().clone() {
         let (topic, number) = (id.topic, id.partition);
-        let Ok(partition) = find(image, topic, number) else {
+        let found = find(image, topic, number).ok();
+        let Some(partition) = found.filter(|partition| may_get_leader(image, partition)) else {
             continue;
         };
         let mut changed = Partition::clone(partition);
@@ -244,6 +245,13 @@ pub(super) fn elect_for_leaderless(image: &mut Image) {
             replace(image, topic, number, changed);
         }
     }
+}
+
+/// False only if [`choose_leader`] finds nobody for this offline partition. After a restart of all brokers, that holds
+/// for every partition whose logs the controller has to compare.
+fn may_get_leader(image: &Image, partition: &Partition) -> bool {
+    let may_lead = |id: &BrokerId| partition.kept_by(*id).is_none() && image.is_active(*id);
+    !image.compares_logs() || partition.isr.iter().chain(&partition.elr).any(may_lead)
 }
 
 /// A partition as it begins.

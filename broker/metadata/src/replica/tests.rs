@@ -9,6 +9,7 @@ use machine::metadata::changes::Changes;
 use machine::metadata::command::{Assignment, Command};
 use machine::metadata::feature::Levels;
 use machine::metadata::image::Destination;
+use machine::metadata::recovery::{self, Request};
 use machine::value::Table;
 use model::{BrokerId, Epoch, TopicId};
 use uuid::Uuid;
@@ -63,22 +64,28 @@ fn apply(image: &mut Image, command: Command) -> Reply {
     reply
 }
 
+/// Returns the broker's new epoch.
+fn register(image: &mut Image, id: BrokerId, previous_epoch: Option<i64>) -> i64 {
+    let command = Command::RegisterBroker {
+        id,
+        incarnation: Uuid::nil(),
+        rack: None,
+        endpoints: Vec::new(),
+        previous_epoch,
+        last_life: None,
+        levels: Levels::BUILD,
+    };
+    let Reply::Registered { epoch } = apply(image, command) else {
+        panic!("a broker registers");
+    };
+    epoch
+}
+
 /// A replica that has restored a snapshot of three brokers with `size` topics and `size` queues.
 fn replica(size: u32) -> Replica {
     let mut image = Image::genesis();
     for id in (0..3).map(BrokerId) {
-        let register = Command::RegisterBroker {
-            id,
-            incarnation: Uuid::nil(),
-            rack: None,
-            endpoints: Vec::new(),
-            previous_epoch: None,
-            last_life: None,
-            levels: Levels::BUILD,
-        };
-        let Reply::Registered { epoch } = apply(&mut image, register) else {
-            panic!("a broker registers");
-        };
+        let epoch = register(&mut image, id, None);
         apply(&mut image, Command::UnfenceBroker { id, epoch });
     }
     for number in 0..size {
@@ -158,4 +165,26 @@ fn one_change_allocates_about_the_same_among_100_and_5000_objects() {
         assert!(objects <= 2, "{objects} objects for {command}");
         assert_eq!(objects, objects_of_many, "{command}");
     }
+}
+
+/// The bytes that the first unfencing allocates after a restart of all brokers.
+fn unfencing_bytes(size: u32) -> usize {
+    let mut image = replica(size).image;
+    image.level = recovery::LEVEL;
+    apply(&mut image, Command::AdoptInSyncDefault { min: 2 });
+    let id = BrokerId(0);
+    let (previous, lives) = (image.brokers[&id].epoch, image.registrations());
+    apply(&mut image, Command::Recovery(Request::Fence { lives }));
+    let epoch = register(&mut image, id, Some(previous));
+    let bytes = allocated::bytes_during(|| {
+        apply(&mut image, Command::UnfenceBroker { id, epoch });
+    });
+    assert_eq!(image.indexes().partitions.leaderless().len(), size as usize);
+    bytes
+}
+
+#[test]
+fn unfencing_copies_no_partition_that_waits_for_a_comparison_of_logs() {
+    let (few, many) = (unfencing_bytes(100), unfencing_bytes(1_100));
+    assert!(many < few + 4_000, "{few} and {many} bytes");
 }
