@@ -138,7 +138,11 @@ impl StateMachine for Replica {
     fn snapshot(&self) -> Snapshot {
         let image = self.image.clone();
         Box::new(move |out: &mut dyn Write| {
-            serde_json::to_writer(out, &image).map_err(io::Error::from)
+            // JSON comes in pieces of a few bytes, and `out` updates a checksum for each write.
+            let mut out = io::BufWriter::new(out);
+            serde_json::to_writer(&mut out, &image)?;
+            out.into_inner()?;
+            Ok(())
         })
     }
 

@@ -188,3 +188,28 @@ fn unfencing_copies_no_partition_that_waits_for_a_comparison_of_logs() {
     let (few, many) = (unfencing_bytes(100), unfencing_bytes(1_100));
     assert!(many < few + 4_000, "{few} and {many} bytes");
 }
+
+/// Keeps each write apart.
+#[derive(Default)]
+struct Writes(Vec<Vec<u8>>);
+
+impl Write for Writes {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.0.push(bytes.to_vec());
+        Ok(bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+#[test]
+fn snapshot_is_written_in_blocks() {
+    let (replica, mut writes) = (replica(100), Writes::default());
+    let snapshot = replica.snapshot();
+    snapshot(&mut writes).unwrap();
+    let (count, bytes) = (writes.0.len(), writes.0.concat());
+    assert_eq!(bytes, serde_json::to_vec(&replica.image).unwrap());
+    assert!(count <= 1 + bytes.len() / 4_096, "{count} writes");
+}
