@@ -231,7 +231,9 @@ fn forget(image: &mut Image, id: BrokerId, keeps: Keeps) {
 
 /// A broker became active, or more may lead: partitions without a leader may have one again.
 pub(super) fn elect_for_leaderless(image: &mut Image) {
-    for id in image.update_indexes().partitions.leaderless().clone() {
+    // A consuming iterator would copy each leaf that the index shares.
+    let leaderless = image.update_indexes().partitions.leaderless().clone();
+    for id in &leaderless {
         let (topic, number) = (id.topic, id.partition);
         let found = find(image, topic, number).ok();
         let Some(partition) = found.filter(|partition| may_get_leader(image, partition)) else {
