@@ -91,6 +91,7 @@ impl Shard {
             Op::Publish {
                 first, messages, ..
             } => {
+                self.prefetch_keys(id, &messages);
                 for (publish, message) in messages.numbers(first).zip(messages.iter()) {
                     let before = effects.len();
                     if self.enqueue(id, &message, now_ms, &mut effects) {

@@ -21,7 +21,7 @@ use self::receipts::Access;
 pub(super) use self::stores::{Captured, Recent, Stores};
 use super::{Shard, State};
 use crate::ledger::{call, stamping};
-use crate::pack::Packed;
+use crate::pack::{Pack, Packed};
 use crate::protocol::QueueId;
 
 const LEVEL: i16 = 9;
@@ -139,6 +139,19 @@ impl Shard {
             self.with_ledger(id, |ledger, store| ledger.advance_leases(store, now_ms))
         } else {
             self.with_ledger(id, |ledger, store| ledger.advance(store, now_ms))
+        }
+    }
+
+    /// Prepares the look-ups of these messages' keys, if `queue` has a ledger. It changes no state.
+    pub(super) fn prefetch_keys(&mut self, queue: QueueId, messages: &Pack) {
+        if messages.len() > 1
+            && let Some(id) = self.state.ledger_in_force(queue)
+        {
+            let mut keys = Vec::with_capacity(messages.len());
+            for message in messages.iter() {
+                keys.extend(message.stamp().as_deref().and_then(stamps::key));
+            }
+            self.recent_store.of(&self.stores, id).prefetch(&keys);
         }
     }
 

@@ -1,7 +1,8 @@
 //! The changed keys of one generation, in the order of their first change.
 //!
 //! A receipt follows its admission closely, so its entry is still in the processor's cache. A `HashMap` would scatter the
-//! entries over several megabytes, and move all of them each time it grows.
+//! entries over several megabytes, and move all of them each time it grows. Receipts mostly come in the order of their
+//! admissions, and then need no look-up in the hash table.
 
 use std::hash::{BuildHasher as _, RandomState};
 
@@ -20,6 +21,8 @@ pub(super) struct Changes {
     slots: Vec<Slot>,
     /// Random and odd, so that a client cannot choose events whose keys collide.
     factor: u128,
+    /// The index in the list after the entry that was replaced last.
+    expected: usize,
 }
 
 #[derive(Clone, Copy, Default)]
@@ -37,20 +40,30 @@ impl Changes {
             list: Vec::new(),
             slots: vec![Slot::default(); SLOTS_MIN],
             factor: (high << 64) | low | 1,
+            expected: 0,
         }
     }
 
     pub(super) fn get(&self, key: &Key) -> Option<&Change> {
-        let slot = self.slots[self.find(key)];
-        self.list.get((slot.number as usize).checked_sub(1)?)
+        self.list.get(self.find(key).ok()?)
+    }
+
+    /// Loads the first slot of each key. The cache misses of this short loop overlap, and those of single look-ups do not.
+    pub(super) fn prefetch(&self, keys: &[Key]) {
+        let slots = keys.iter().map(|key| self.first_slot(self.hash(key)));
+        let numbers = slots.map(|at| self.slots[at].number);
+        std::hint::black_box(numbers.fold(0, u32::wrapping_add));
     }
 
     pub(super) fn insert(&mut self, key: Key, entry: Option<Entry>) {
-        let at = self.find(&key);
-        if let Some(index) = (self.slots[at].number as usize).checked_sub(1) {
-            self.list[index].1 = entry;
-            return;
-        }
+        let at = match self.find(&key) {
+            Ok(index) => {
+                self.list[index].1 = entry;
+                self.expected = index + 1;
+                return;
+            }
+            Err(free) => free,
+        };
         self.list.push((key, entry));
         self.slots[at] = Slot {
             hash: self.hash(&key),
@@ -84,16 +97,25 @@ impl Changes {
             })
     }
 
-    /// The slot of `key`, or the free slot that it would take.
-    fn find(&self, key: &Key) -> usize {
+    /// The index of `key` in the list, or else the free slot that it would take.
+    fn find(&self, key: &Key) -> Result<usize, usize> {
+        let expected = self.list.get(self.expected);
+        if expected.is_some_and(|(own, _)| own == key) {
+            return Ok(self.expected);
+        }
         let hash = self.hash(key);
-        self.probe(hash, |slot| {
+        let at = self.probe(hash, |slot| {
             slot.hash == hash && self.list[slot.number as usize - 1].0 == *key
-        })
+        });
+        (self.slots[at].number as usize).checked_sub(1).ok_or(at)
+    }
+
+    fn first_slot(&self, hash: u32) -> usize {
+        ((u64::from(hash) * self.slots.len() as u64) >> u32::BITS) as usize
     }
 
     fn probe(&self, hash: u32, is_wanted: impl Fn(Slot) -> bool) -> usize {
-        let mut at = ((u64::from(hash) * self.slots.len() as u64) >> u32::BITS) as usize;
+        let mut at = self.first_slot(hash);
         while self.slots[at].number != 0 && !is_wanted(self.slots[at]) {
             at = (at + 1) & (self.slots.len() - 1);
         }
@@ -149,6 +171,19 @@ mod tests {
     }
 
     #[test]
+    fn keys_that_change_again_in_their_order_need_no_hash_table() {
+        let key = u128::to_le_bytes;
+        let mut changes: Changes = (0..100).map(|at| (key(at), None)).collect();
+        changes.insert(key(9), None);
+        changes.slots.fill(Slot::default());
+        for at in 10..100 {
+            assert!(changes.get(&key(at)).is_some(), "{at}");
+            changes.insert(key(at), None);
+        }
+        assert_eq!(changes.list().len(), 100);
+    }
+
+    #[test]
     fn each_key_is_listed_once_with_its_last_change() {
         // With the factors 1 and `u128::MAX` these keys collide in the first slot and in the last one.
         for factor in [Changes::new().factor, 1, u128::MAX] {
@@ -156,6 +191,7 @@ mod tests {
             changes.factor = factor;
             for holder in 0..2_000_u64 {
                 let key = u128::from(holder * 7 % 600 + 1).to_le_bytes();
+                changes.prefetch(&[key]);
                 assert_eq!(
                     changes.get(&key).map(|(_, entry)| entry),
                     model.get(&key),

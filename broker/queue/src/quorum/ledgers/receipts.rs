@@ -62,6 +62,15 @@ impl Receipts {
         }
     }
 
+    /// Speeds up the next look-ups of these keys in the recent changes.
+    pub(super) fn prefetch(&self, keys: &[Key]) {
+        let layers = self.layers.lock();
+        layers.open.prefetch(keys);
+        for ended in &layers.ended {
+            ended.changes.prefetch(keys);
+        }
+    }
+
     /// Returns the number of the generation.
     pub(super) fn end_generation(&self, first: u64) -> u64 {
         let mut layers = self.layers.lock();

@@ -36,6 +36,12 @@ pub(super) fn plain(mut input: &[u8]) -> Option<(Stamp, Texts<'_>)> {
     (*input == PLAIN_END).then_some((stamp, [source, id, place]))
 }
 
+/// The event's key in any stamp.
+pub(super) fn key(mut input: &[u8]) -> Option<Key> {
+    codec::uint(&mut input).ok()?;
+    take_key(&mut input)
+}
+
 fn take_key(input: &mut &[u8]) -> Option<Key> {
     let (key, rest) = input.split_first_chunk::<16>()?;
     *input = rest;
@@ -74,6 +80,7 @@ mod tests {
             let bytes = call::encode(&whole);
             let (read, texts) = plain(&bytes).unwrap();
             assert_eq!(texts, whole.event.texts());
+            assert_eq!(key(&bytes), Some(whole.event.key));
             whole.event.source.clear();
             whole.event.id.clear();
             whole.event.place.clear();
