@@ -107,7 +107,7 @@ impl Cache {
             None
         };
         if let Some(key) = single
-            && let Some(routed) = self.routes.get(exchange).and_then(|keys| keys.get(key))
+            && let Some(routed) = self.get(exchange, key)
         {
             return Ok(routed.clone());
         }
@@ -129,7 +129,16 @@ impl Cache {
     /// What [`Self::route`] has answered for this one key, whatever else the message said, in the virtual host as it is.
     pub fn known(&self, vhost: &Arc<Vhost>, exchange: &str, key: &str) -> Option<&Arc<Routed>> {
         let is_same = Arc::ptr_eq(self.vhost.as_ref()?, vhost);
-        self.routes.get(exchange).filter(|_| is_same)?.get(key)
+        self.get(exchange, key).filter(|_| is_same)
+    }
+
+    fn get(&self, exchange: &str, key: &str) -> Option<&Arc<Routed>> {
+        if exchange.is_empty() {
+            // An empty name has a dangling pointer, on which glibc's `memcmp` for AVX-512 is slow. It sorts first.
+            let (first, keys) = self.routes.first_key_value()?;
+            return keys.get(key).filter(|_| first.is_empty());
+        }
+        self.routes.get(exchange)?.get(key)
     }
 
     fn remember(&mut self, exchange: &str, key: &str, routed: Arc<Routed>) {

@@ -328,10 +328,13 @@ pub(crate) fn address(
     routing_key: &str,
 ) -> (Arc<str>, Arc<str>) {
     let (last_exchange, last_key) = last;
-    if **last_exchange != *exchange {
+    // An empty name may have a dangling pointer, on which glibc's `memcmp` for AVX-512 is slow.
+    let differs =
+        |last: &str, name: &str| last.len() != name.len() || (!name.is_empty() && last != name);
+    if differs(last_exchange, exchange) {
         *last_exchange = exchange.into();
     }
-    if **last_key != *routing_key {
+    if differs(last_key, routing_key) {
         *last_key = routing_key.into();
     }
     (last_exchange.clone(), last_key.clone())

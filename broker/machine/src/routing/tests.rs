@@ -318,6 +318,19 @@ fn cache_forgets_when_the_virtual_host_changes() {
 }
 
 #[test]
+fn cache_keeps_the_default_exchange_apart_from_others() {
+    let vhost = vhost("queue a\nqueue k\nexchange x direct\nbind x queue a k");
+    let mut cache = Cache::default();
+    for (exchange, queue) in [("x", "a"), ("", "k")] {
+        assert!(cache.known(&vhost, exchange, "k").is_none());
+        publish(&["k"], &Table::new(), |publish| {
+            cache.route(&vhost, exchange, publish).unwrap()
+        });
+        assert_eq!(names(cache.known(&vhost, exchange, "k").unwrap()), queue);
+    }
+}
+
+#[test]
 fn cache_is_bounded() {
     let mut cache = Cache::default();
     let vhost = vhost("exchange x direct");
