@@ -1,6 +1,6 @@
 //! Reads the fields of a composite type in their order. A field that is absent is a null.
 
-use crate::value::Elements;
+use crate::value::{self, Elements};
 use crate::{Invalid, Items, Value};
 
 pub(crate) struct Fields<'a>(Elements<'a>);
@@ -27,6 +27,21 @@ impl<'a> Fields<'a> {
         Err(Invalid::Expected(what))
     }
 
+    /// As [`Self::of`], for the value that it takes from `input`. The usual encoding is read in one pass.
+    #[inline]
+    pub(crate) fn take(
+        input: &mut &'a [u8],
+        names: &[(u64, &str)],
+        what: &'static str,
+    ) -> Result<(u64, Self), Invalid> {
+        let bytes: &'a [u8] = input;
+        if let [0x00, 0x53, code, list @ (0xc0 | 0xd0), rest @ ..] = bytes {
+            *input = rest;
+            return Ok((u64::from(*code), Self::new(value::items(*list, input)?)));
+        }
+        Self::of(value::read(input)?, names, what)
+    }
+
     pub(crate) fn new(items: Items<'a>) -> Self {
         Self(items.iter())
     }
@@ -37,32 +52,48 @@ impl<'a> Fields<'a> {
     }
 
     pub(crate) fn skip(&mut self, fields: usize) -> Result<(), Invalid> {
-        (0..fields).try_for_each(|_| self.any().map(drop))
+        for _ in 0..fields {
+            if !self.0.has_ended() && self.0.next_simple().is_none() {
+                self.any()?;
+            }
+        }
+        Ok(())
     }
 
-    #[inline]
+    #[inline(always)]
     pub(crate) fn optional<T: Field<'a>>(
         &mut self,
         name: &'static str,
     ) -> Result<Option<T>, Invalid> {
-        match self.any()? {
-            Value::Null => Ok(None),
-            value => T::of(value).map(Some).ok_or(Invalid::Field(name)),
+        if self.0.has_ended() {
+            return Ok(None);
+        }
+        match self.0.next_simple() {
+            Some(value) => typed(value, name),
+            None => typed(self.any()?, name),
         }
     }
 
-    #[inline]
+    #[inline(always)]
     pub(crate) fn required<T: Field<'a>>(&mut self, name: &'static str) -> Result<T, Invalid> {
         self.optional(name)?.ok_or(Invalid::Field(name))
     }
 
     /// False, 0 or empty for a null.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn or_default<T: Field<'a> + Default>(
         &mut self,
         name: &'static str,
     ) -> Result<T, Invalid> {
         Ok(self.optional(name)?.unwrap_or_default())
+    }
+}
+
+#[inline(always)]
+fn typed<'a, T: Field<'a>>(value: Value<'a>, name: &'static str) -> Result<Option<T>, Invalid> {
+    match value {
+        Value::Null => Ok(None),
+        value => T::of(value).map(Some).ok_or(Invalid::Field(name)),
     }
 }
 

@@ -116,7 +116,7 @@ impl<'a> Performative<'a> {
     pub fn parse(body: &'a [u8]) -> Result<Self, Invalid> {
         const WHAT: &str = "a performative";
         let mut rest = body;
-        let (code, mut fields) = Fields::of(value::read(&mut rest)?, &NAMES, WHAT)?;
+        let (code, mut fields) = Fields::take(&mut rest, &NAMES, WHAT)?;
         if matches!(code, 0x10 | 0x12) {
             // Parts of these two are kept or sent back.
             value::read_checked(&mut { body })?;

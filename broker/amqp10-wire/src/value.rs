@@ -123,8 +123,12 @@ impl<'a> Value<'a> {
                 let left = values_left.checked_sub(items.len());
                 *values_left = left.ok_or(Invalid::Count)?;
                 let mut elements = items.iter();
-                while let Some(element) = elements.try_next()? {
-                    element.check(depth + 1, values_left)?;
+                while !elements.has_ended() {
+                    if elements.next_simple().is_none()
+                        && let Some(element) = elements.try_next()?
+                    {
+                        element.check(depth + 1, values_left)?;
+                    }
                 }
                 elements.rest.is_empty().then_some(()).ok_or(Invalid::Count)
             }
@@ -172,6 +176,33 @@ pub struct Elements<'a> {
 }
 
 impl<'a> Elements<'a> {
+    #[inline]
+    pub(crate) fn has_ended(&self) -> bool {
+        self.left == 0
+    }
+
+    /// Takes the next element if it is a null, a boolean or a `uint` with its own constructor, as most fields are.
+    /// Its value stays in registers, while that of [`Self::try_next`] passes through memory.
+    #[inline(always)]
+    pub(crate) fn next_simple(&mut self) -> Option<Value<'a>> {
+        if self.has_ended() || !self.shared.is_empty() {
+            return None;
+        }
+        let mut rest = self.rest;
+        let value = match array::<1>(&mut rest).ok()? {
+            [0x40] => Value::Null,
+            [0x41] => Value::Bool(true),
+            [0x42] => Value::Bool(false),
+            [0x43] => Value::U32(0),
+            [0x52] => Value::U32(u8::from_be_bytes(array(&mut rest).ok()?).into()),
+            [0x70] => Value::U32(u32::from_be_bytes(array(&mut rest).ok()?)),
+            _ => return None,
+        };
+        self.left -= 1;
+        self.rest = rest;
+        Some(value)
+    }
+
     #[inline]
     pub(crate) fn try_next(&mut self) -> Result<Option<Value<'a>>, Invalid> {
         let Some(left) = self.left.checked_sub(1) else {
@@ -308,7 +339,8 @@ fn construct<'a>(constructor: &'a [u8], input: &mut &'a [u8]) -> Result<Value<'a
     })
 }
 
-fn items<'a>(code: u8, input: &mut &'a [u8]) -> Result<Items<'a>, Invalid> {
+#[inline]
+pub(crate) fn items<'a>(code: u8, input: &mut &'a [u8]) -> Result<Items<'a>, Invalid> {
     let mut bytes = content(code, input)?;
     let count = size(code, &mut bytes)?;
     // Some encoders give an empty array no constructor.

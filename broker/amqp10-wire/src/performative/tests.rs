@@ -111,3 +111,20 @@ fn the_longest_rejection_fits_the_smallest_frame() {
     };
     assert_eq!(told.outcome, Some(Outcome::Rejected));
 }
+
+#[test]
+fn the_width_of_a_descriptor_changes_no_result() {
+    let lists: [&[u8]; 4] = [
+        b"\xc0\x09\x05\x43\x52\x07\xa0\x01t\x43\x42payload",
+        b"\xd0\0\0\0\x0a\0\0\0\x02\x43\x70\0\0\x01\0",
+        b"\xc0\x03\x03\x43\x52",
+        b"\xc0\x00",
+    ];
+    for list in lists {
+        for len in 0..=list.len() {
+            let short = [b"\x00\x53\x14".as_slice(), &list[..len]].concat();
+            let wide = [b"\x00\x80\0\0\0\0\0\0\0\x14".as_slice(), &list[..len]].concat();
+            assert_eq!(Performative::parse(&short), Performative::parse(&wide));
+        }
+    }
+}

@@ -156,3 +156,25 @@ fn nesting_is_bounded() {
     let descriptors = [b"\x00\x44".repeat(100_000), vec![0x40]].concat();
     assert_eq!(checked(&descriptors), Err(Invalid::TooDeep));
 }
+
+#[test]
+fn a_simple_element_is_read_as_any_other_or_left_in_place() {
+    let mut taken = 0;
+    for code in 0..=u8::MAX {
+        let bytes = [code, 1, 2, 3, 4, 5];
+        for len in 0..=bytes.len() {
+            let items = Items {
+                count: 1,
+                shared: 0,
+                bytes: &bytes[..len],
+            };
+            let (mut simple, mut general) = (items.iter(), items.iter());
+            if let Some(value) = simple.next_simple() {
+                assert_eq!(general.try_next(), Ok(Some(value)));
+                taken += usize::from(len == bytes.len());
+            }
+            assert_eq!((simple.left, simple.rest), (general.left, general.rest));
+        }
+    }
+    assert_eq!(taken, 6);
+}
