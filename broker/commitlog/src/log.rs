@@ -308,6 +308,14 @@ impl Log {
     /// # Errors
     /// As [`SyncTask::run`]. The log is then opened like after a crash.
     pub fn close(mut self) -> Result<(), Error> {
+        self.flush()
+    }
+
+    /// As [`Self::close`], for a caller that drops the log later and writes nothing more to it.
+    ///
+    /// # Errors
+    /// As [`Self::close`].
+    pub fn flush(&mut self) -> Result<(), Error> {
         self.sync()?;
         if self.active.is_made() {
             self.active.write_indexes()?;

@@ -145,13 +145,13 @@ impl Local {
         Some(prepared)
     }
 
-    /// As [`Self::close`], and notes the summary for [`crate::Opening::resume`].
+    /// As [`Self::flush`], and notes the summary for [`crate::Opening::resume`].
     ///
     /// # Errors
     /// As [`Self::close`].
-    pub fn suspend(mut self, summaries: &Summaries) -> Result<(), commitlog::Error> {
+    pub fn suspend(&mut self, summaries: &Summaries) -> Result<(), commitlog::Error> {
         if self.fault.is_some() || !self.staged.is_empty() {
-            return self.close();
+            return self.flush();
         }
         self.holding.store(&self.directory, self.log.start_offset());
         self.note_watermark();

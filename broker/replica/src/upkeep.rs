@@ -156,9 +156,17 @@ impl Local {
     /// # Errors
     /// As [`commitlog::Log::close`].
     pub fn close(mut self) -> Result<(), commitlog::Error> {
+        self.flush()
+    }
+
+    /// As [`Self::close`], for a caller that drops the replica later and does nothing more with it.
+    ///
+    /// # Errors
+    /// As [`Self::close`].
+    pub fn flush(&mut self) -> Result<(), commitlog::Error> {
         self.holding.store(&self.directory, self.log.start_offset());
         self.note_watermark();
-        self.log.close()
+        self.log.flush()
     }
 
     /// The producers as the log has them, to be written down. `None` while more is known of them than the log has.

@@ -33,18 +33,18 @@ const UNINDEXED_BYTES_MAX: u64 = 4096;
 const NO_TIMESTAMP: i64 = -1;
 
 impl Log {
-    /// As [`Self::close`]. Returns the summary for [`Self::resume`], unless the next start has work to do in the
+    /// As [`Self::flush`]. Returns the summary for [`Self::resume`], unless the next start has work to do in the
     /// directory. Writes nothing if the log has not changed since it resumed.
     ///
     /// # Errors
     /// As [`Self::close`].
-    pub fn suspend(mut self) -> Result<Option<Vec<u8>>, Error> {
+    pub fn suspend(&mut self) -> Result<Option<Vec<u8>>, Error> {
         self.sync()?;
         let summary = self.summary();
         let is_small =
             self.active.size() <= UNINDEXED_BYTES_MAX && self.active.index_bytes() <= Place::BYTES;
         if summary.is_none() || !(is_small || self.is_resting()) {
-            self.close()?;
+            self.flush()?;
         }
         Ok(summary)
     }

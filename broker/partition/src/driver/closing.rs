@@ -4,6 +4,7 @@
 use std::sync::atomic::Ordering;
 
 use model::TopicPartition;
+use replica::Local;
 
 use super::{Driver, Hosted};
 
@@ -19,34 +20,38 @@ impl Driver {
         hosted.is_some_and(|hosted| is_stopping || !hosted.serves_clients())
     }
 
-    /// Whether all logs were left as a start after a clean shutdown needs them.
+    /// Whether all logs were left as a start after a clean shutdown needs them. The replicas are dropped with the driver,
+    /// after its answer: freeing them takes as long as closing them, and a process that exits need not wait for that.
     pub(super) fn close(&mut self) -> bool {
-        let context = self.context.clone();
+        let context = &self.context;
+        let replicas = self.hosted.iter_mut();
+        let mut replicas: Vec<_> = replicas.map(|(at, hosted)| (*at, hosted)).collect();
+        // A topic's replicas were allocated in this order, so each pass walks through memory instead of jumping.
+        replicas.sort_unstable_by_key(|(partition, _)| *partition);
         // In one go, so that the fetchers tell the leaders in a few requests.
-        for hosted in self.hosted.values_mut() {
+        for (_, hosted) in &mut replicas {
             hosted.unfollow();
         }
-        let hosted = self.hosted.values_mut();
-        let prepared = hosted.filter_map(|hosted| match hosted.is_known_damaged() {
-            true => hosted.local.prepare_close(),
-            false => hosted.local.prepare_suspend(),
-        });
-        let prepared: Vec<_> = prepared.collect();
+        let (mut prepared, mut unsynced) = (Vec::new(), Vec::new());
+        for (_, hosted) in &mut replicas {
+            prepared.extend(match hosted.is_known_damaged() {
+                true => hosted.local.prepare_close(),
+                false => hosted.local.prepare_suspend(),
+            });
+            // A log that refuses does so again when it is closed, as one does whose sync has failed.
+            unsynced.extend(hosted.local.log_mut().begin_sync().ok().flatten());
+        }
         let is_synced = context.file_system.sync(prepared.len());
         for prepared in prepared {
             prepared.put(is_synced);
         }
-        let unsynced = self.hosted.values_mut().filter_map(|hosted| {
-            // A log that refuses does so again when it is closed, as one does whose sync has failed.
-            hosted.local.log_mut().begin_sync().ok().flatten()
-        });
-        let unsynced = unsynced.collect();
         let _seen_when_closed = commitlog::run_all(unsynced, &context.file_system);
         let mut cleanly = self.opened_all;
-        context.roster.all_closed(self.hosted.keys().copied());
-        for (_, hosted) in self.hosted.drain() {
+        let partitions = replicas.iter().map(|(partition, _)| *partition);
+        context.roster.all_closed(partitions);
+        for (_, hosted) in replicas {
             cleanly &= match hosted.is_known_damaged() {
-                true => hosted.close(),
+                true => hosted.close_by(Local::flush),
                 false => hosted.close_by(|local| local.suspend(&context.summaries)),
             };
         }

@@ -494,17 +494,21 @@ impl Hosted {
     }
 
     /// Closes the log and leaves the files of a clean shutdown; false when it could not.
-    pub(super) fn close(self) -> bool {
-        self.close_by(Local::close)
+    pub(super) fn close(mut self) -> bool {
+        self.close_by(Local::flush)
     }
 
+    /// Nothing but dropping the replica may follow.
     pub(super) fn close_by(
-        mut self,
-        close: impl FnOnce(Local) -> Result<(), commitlog::Error>,
+        &mut self,
+        close: impl FnOnce(&mut Local) -> Result<(), commitlog::Error>,
     ) -> bool {
         self.stop("the broker stops");
+        // Dropping them ends a compaction and a scrub that are under way.
+        self.compacting = Compacting::default();
+        self.scrubbing = Scrubbing::default();
         let partition = self.partition;
-        let closed = close(self.local);
+        let closed = close(&mut self.local);
         if let Err(error) = &closed {
             tracing::error!(
                 %partition,

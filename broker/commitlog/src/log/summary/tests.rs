@@ -34,13 +34,13 @@ fn resumed_log_opens_no_segment_until_it_is_used() {
             segment_bytes,
             ..Config::default()
         };
-        let log = filled(dir.path(), &config(), count);
+        let mut log = filled(dir.path(), &config(), count);
         let known = |log: &Log| (log.end_offset(), log.size_bytes(), log.reader().epochs());
         let before = known(&log);
         let summary = log.suspend().unwrap().unwrap();
 
         let config = config();
-        let log = Log::resume(dir.path(), &config, &summary).unwrap();
+        let mut log = Log::resume(dir.path(), &config, &summary).unwrap();
         assert_eq!(known(&log), before);
         assert_eq!(log.reader().synced_offset(), log.end_offset());
         assert_eq!(log.suspend().unwrap().as_ref(), Some(&summary));
@@ -58,7 +58,7 @@ fn resumed_log_opens_no_segment_until_it_is_used() {
 #[test]
 fn resumed_log_is_rolled_and_deleted_on_time_and_not_opened_before() {
     let dir = tempfile::tempdir().unwrap();
-    let log = filled(dir.path(), &Config::default(), 3);
+    let mut log = filled(dir.path(), &Config::default(), 3);
     let summary = log.suspend().unwrap().unwrap();
     let config = Config {
         segment_ms: 50,
@@ -81,7 +81,7 @@ fn resumed_log_is_rolled_and_deleted_on_time_and_not_opened_before() {
 #[test]
 fn damage_in_a_resumed_log_does_not_make_its_newer_records_expire() {
     let dir = tempfile::tempdir().unwrap();
-    let log = filled(dir.path(), &Config::default(), 3);
+    let mut log = filled(dir.path(), &Config::default(), 3);
     let summary = log.suspend().unwrap().unwrap();
     let mut log = Log::resume(dir.path(), &Config::default(), &summary).unwrap();
     let mut bytes = fs::read(segment(dir.path())).unwrap();
@@ -136,7 +136,7 @@ fn log_with_a_short_segment_or_with_files_to_remove_gets_no_summary() {
     ];
     for change in changes {
         let dir = tempfile::tempdir().unwrap();
-        let log = filled(dir.path(), &Config::default(), 5);
+        let mut log = filled(dir.path(), &Config::default(), 5);
         change(dir.path());
         assert_eq!(log.suspend().unwrap(), None);
     }
@@ -150,7 +150,7 @@ fn append_behind_the_damaged_end_of_a_resumed_log_is_read_and_survives_a_start()
         .flat_map(|n| [7, 11, 16, 65].map(|at| (n, at)))
     {
         let dir = tempfile::tempdir().unwrap();
-        let log = filled(dir.path(), &Config::default(), count);
+        let mut log = filled(dir.path(), &Config::default(), count);
         let end = log.end_offset();
         let summary = log.suspend().unwrap().unwrap();
         let mut log = Log::resume(dir.path(), &Config::default(), &summary).unwrap();
