@@ -311,6 +311,17 @@ impl Log {
         self.flush()
     }
 
+    /// As [`Self::close`], but leaves out the index files of a small active segment. For one of very many logs.
+    ///
+    /// # Errors
+    /// As [`Self::close`].
+    pub fn close_lazily(mut self) -> Result<(), Error> {
+        match self.active.is_small() {
+            true => self.sync(),
+            false => self.flush(),
+        }
+    }
+
     /// As [`Self::close`], for a caller that drops the log later and writes nothing more to it.
     ///
     /// # Errors

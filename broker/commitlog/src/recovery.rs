@@ -96,6 +96,15 @@ pub(crate) fn open(
     if stored_epochs.is_none() && contents.has(files::EPOCHS) {
         recovered.damaged_files.push(files::EPOCHS);
     }
+    if config.opened_after == Shutdown::Clean
+        && let Some(active) = segments.last().filter(|active| active.is_small())
+        && !files::INDEX_EXTENSIONS
+            .iter()
+            .any(|extension| contents.has(&files::segment(active.base, extension)))
+    {
+        // Loading them would create the files that the stop has left out.
+        active.index_in_memory()?;
+    }
     let mut walk = Walk {
         config,
         synced,

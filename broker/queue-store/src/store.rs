@@ -470,7 +470,7 @@ impl Store {
                 // What was settled is synced also where that finds no room.
                 log.sync()?;
                 log.list_segments();
-                log.close()?;
+                log.close_lazily()?;
                 Ok(marked.map(drop)?)
             }
             None if self.closed => Err(Error::Closed),

@@ -20,15 +20,8 @@ use model::{Epoch, Offset};
 use siphasher::sip::SipHasher13;
 
 use super::{Log, contents::Contents, files};
-use crate::{
-    Config, Epochs, Error, Recovered,
-    index::{Entry, Place},
-    recovery,
-    segment_list::SegmentList,
-};
+use crate::{Config, Epochs, Error, Recovered, recovery, segment_list::SegmentList};
 
-/// The indexes of a segment up to this size are built with one read, which costs less than creating their files.
-const UNINDEXED_BYTES_MAX: u64 = 4096;
 /// As in a batch without timestamps.
 const NO_TIMESTAMP: i64 = -1;
 
@@ -41,9 +34,7 @@ impl Log {
     pub fn suspend(&mut self) -> Result<Option<Vec<u8>>, Error> {
         self.sync()?;
         let summary = self.summary();
-        let is_small =
-            self.active.size() <= UNINDEXED_BYTES_MAX && self.active.index_bytes() <= Place::BYTES;
-        if summary.is_none() || !(is_small || self.is_resting()) {
+        if summary.is_none() || !(self.active.is_small() || self.is_resting()) {
             self.flush()?;
         }
         Ok(summary)

@@ -4,18 +4,24 @@
 //! Never trusted: what an entry says is compared with the log when it is used. One that says otherwise
 //! has both built anew, unless it is the log that is damaged there.
 
-use std::{io, ops::ControlFlow, sync::Arc};
+use std::{
+    io,
+    ops::ControlFlow,
+    sync::{Arc, PoisonError},
+};
 
 use model::{Offset, batch::Header};
 
 use super::{Newest, Segment, scan};
 use crate::{
     Error,
-    index::{Index, Moment, Place},
+    index::{Entry, Index, Moment, Place},
 };
 
 /// Interval used when the log's own is not at hand; only density depends on it.
 const REBUILD_INTERVAL_BYTES: u64 = 4096;
+/// The indexes of a segment up to this size are built with one read, which costs less than creating their files.
+const UNINDEXED_BYTES_MAX: u64 = 4096;
 
 #[derive(Debug)]
 pub(crate) struct Indexes {
@@ -64,10 +70,7 @@ impl Indexes {
         let failed = |e| Error::io("read index of", segment.path())(e);
         let mut indexes = match read().map_err(failed)? {
             Some(indexes) => indexes,
-            None => {
-                let (built, _) = Self::built(segment)?;
-                return Ok(built);
-            }
+            None => return Self::built(segment),
         };
         indexes.newest = indexes.last_moment(segment);
         if !indexes.ends_hold(segment)? || !indexes.newest_holds(segment)? {
@@ -296,13 +299,26 @@ impl Indexes {
             self.settled = true;
             return Ok(false);
         }
-        (*self, _) = Self::built(segment)?;
+        *self = Self::built(segment)?;
         self.settled = true;
         Ok(true)
     }
 
-    /// From the log, and whether all of that could be read.
-    fn built(segment: &Arc<Segment>) -> Result<(Self, bool), Error> {
+    /// From the log, and written to their files.
+    fn built(segment: &Arc<Segment>) -> Result<Self, Error> {
+        let mut indexes = Self::built_in_memory(segment)?;
+        let failed = |error: io::Error| Error::io("rebuild index of", segment.path())(error);
+        // A full disk or a spent quota must still serve reads. The entries stay in memory.
+        if let Err(error) = indexes.write().map_err(failed)
+            && !error.is_out_of_space()
+        {
+            return Err(error);
+        }
+        indexes.seal();
+        Ok(indexes)
+    }
+
+    fn built_in_memory(segment: &Arc<Segment>) -> Result<Self, Error> {
         let mut indexes = Self::empty(segment);
         let mut noted = Ok(());
         let mut whole = true;
@@ -317,19 +333,25 @@ impl Indexes {
             },
             &mut whole,
         )?;
-        let failed = |error: io::Error| Error::io("rebuild index of", segment.path())(error);
         noted
             .and_then(|()| indexes.push_newest(segment.base))
-            .map_err(failed)?;
-        // A full disk or a spent quota must still serve reads. The entries stay in memory.
-        if let Err(error) = indexes.write().map_err(failed)
-            && !error.is_out_of_space()
-        {
-            return Err(error);
-        }
+            .map_err(Error::io("rebuild index of", segment.path()))?;
         indexes.settled = !whole;
-        indexes.seal();
-        Ok((indexes, whole))
+        Ok(indexes)
+    }
+}
+
+impl Segment {
+    /// Whether the indexes are not worth their files.
+    pub(crate) fn is_small(&self) -> bool {
+        self.size() <= UNINDEXED_BYTES_MAX && self.index_bytes() <= Place::BYTES
+    }
+
+    /// Builds the indexes from the log, and leaves their files to the next [`Self::write_indexes`].
+    pub(crate) fn index_in_memory(self: &Arc<Self>) -> Result<(), Error> {
+        let indexes = Indexes::built_in_memory(self)?;
+        *self.indexes.write().unwrap_or_else(PoisonError::into_inner) = Some(indexes);
+        Ok(())
     }
 }
 

@@ -174,3 +174,30 @@ fn append_behind_the_damaged_end_of_a_resumed_log_is_read_and_survives_a_start()
         }
     }
 }
+
+#[test]
+fn lazy_close_and_the_next_start_create_no_index_for_a_small_segment() {
+    let config = || Config {
+        opened_after: crate::Shutdown::Clean,
+        ..Config::default()
+    };
+    for (count, expected_files) in [(3, 0), (300, 2)] {
+        let dir = tempfile::tempdir().unwrap();
+        let index_files = || {
+            let names = files::INDEX_EXTENSIONS.map(|ending| files::segment(Offset(0), ending));
+            let paths = names.iter().map(|name| dir.path().join(name));
+            paths.filter(|path| path.exists()).count()
+        };
+        filled(dir.path(), &config(), count).close_lazily().unwrap();
+        for end in [i64::from(count), i64::from(count) + 1] {
+            let mut log = Log::open(dir.path(), config()).unwrap().0;
+            assert_eq!(log.end_offset(), Offset(end));
+            let newest = log.reader().newest_batch().unwrap().unwrap();
+            assert_eq!(newest.header.max_timestamp, 999 + end);
+            assert_eq!(records(&log), usize::try_from(end).unwrap());
+            log.append(&[one(end, 99, 1000 + end)]).unwrap();
+            log.close_lazily().unwrap();
+            assert_eq!(index_files(), expected_files);
+        }
+    }
+}
