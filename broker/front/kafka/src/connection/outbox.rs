@@ -18,8 +18,14 @@ use tokio::time::Instant;
 /// Pieces handed to one write.
 const SLICES_MAX: usize = 64;
 
-/// After a stale range, a connection gets copies for so long. Its next ranges would probably be read twice too.
+/// After too many stale ranges, a connection gets copies for so long. Its next ranges would probably be read twice too.
 const COPIES_AFTER_STALE: Duration = Duration::from_secs(60);
+
+/// A connection may have one stale byte for so many that `sendfile` has sent.
+const SENT_PER_STALE_BYTE: usize = 4;
+
+/// The most stale bytes that earlier ranges make up for.
+const STALE_BYTES_MAX: usize = 16 << 20;
 
 /// Pieces of replies in order, none of them copied.
 pub(super) struct Outbox {
@@ -32,8 +38,7 @@ pub(super) struct Outbox {
     is_flushing: bool,
     /// Reads the first piece, a file range that cannot be sent from the page cache.
     loading: Option<BoxFuture<'static, io::Result<Bytes>>>,
-    /// When the last stale range was met.
-    stale_at: Option<Instant>,
+    staleness: Staleness,
     readers: Pool,
     sendfile_bytes: Counter,
     claim: Claim,
@@ -46,6 +51,33 @@ enum Waiting {
     File(FileRange),
 }
 
+/// Tells a slow client from a fast one that has met an evicted page or a pause.
+#[derive(Default)]
+struct Staleness {
+    allowed_bytes: usize,
+    /// When a stale range last exceeded `allowed_bytes`.
+    exceeded_at: Option<Instant>,
+}
+
+impl Staleness {
+    fn count_sent(&mut self, bytes: usize) {
+        let allowed = self.allowed_bytes + bytes / SENT_PER_STALE_BYTE;
+        self.allowed_bytes = allowed.min(STALE_BYTES_MAX);
+    }
+
+    fn count_stale(&mut self, bytes: usize) {
+        if bytes > self.allowed_bytes {
+            self.exceeded_at = Some(Instant::now());
+        }
+        self.allowed_bytes = self.allowed_bytes.saturating_sub(bytes);
+    }
+
+    fn allows_files(&self) -> bool {
+        self.exceeded_at
+            .is_none_or(|at| at.elapsed() >= COPIES_AFTER_STALE)
+    }
+}
+
 impl Outbox {
     pub(super) fn new(room: &Arc<Room>, readers: &Pool, sendfile_bytes: &Counter) -> Self {
         Self {
@@ -54,7 +86,7 @@ impl Outbox {
             gone: 0,
             is_flushing: false,
             loading: None,
-            stale_at: None,
+            staleness: Staleness::default(),
             readers: readers.clone(),
             sendfile_bytes: sendfile_bytes.clone(),
             claim: room.claim(),
@@ -73,8 +105,7 @@ impl Outbox {
 
     /// Whether the next replies should have file ranges.
     pub(super) fn wants_files(&self) -> bool {
-        self.stale_at
-            .is_none_or(|at| at.elapsed() >= COPIES_AFTER_STALE)
+        self.staleness.allows_files()
     }
 
     /// The client has taken next to nothing for so long, though something waits.
@@ -150,9 +181,10 @@ impl Outbox {
                 let gone = self.gone;
                 if let Sent::Bytes(sent) = to.write_with(|socket| range.send(socket, gone)).await? {
                     self.sendfile_bytes.inc_by(sent as u64);
+                    self.staleness.count_sent(sent);
                     return self.advance(sent);
                 }
-                self.stale_at = Some(Instant::now());
+                self.staleness.count_stale(range.size_bytes());
                 // The time of the disk read must not count as a stall of the client.
                 self.progress.rest();
                 idle.insert(load(range.clone(), self.readers.clone()).boxed())

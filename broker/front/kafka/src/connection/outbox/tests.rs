@@ -4,7 +4,24 @@ use kafka_wire::Piece;
 use prometheus_client::metrics::counter::Counter;
 use tokio::io::{AsyncReadExt, duplex};
 
-use super::Outbox;
+use super::{Outbox, Staleness};
+
+#[test]
+fn a_connection_gets_copies_only_after_more_stale_ranges_than_its_sent_ones_allow() {
+    const RANGE_BYTES: usize = 1 << 20;
+    for (sent, allowed) in [(0, 0), (3, 0), (8, 2), (1_000, 16)] {
+        let mut staleness = Staleness::default();
+        for _ in 0..sent {
+            staleness.count_sent(RANGE_BYTES);
+        }
+        for _ in 0..allowed {
+            staleness.count_stale(RANGE_BYTES);
+        }
+        assert!(staleness.allows_files(), "{sent}");
+        staleness.count_stale(RANGE_BYTES);
+        assert!(!staleness.allows_files(), "{sent}");
+    }
+}
 
 #[tokio::test]
 async fn a_piece_counts_whole_until_its_last_byte_is_taken() {
