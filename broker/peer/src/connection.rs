@@ -96,24 +96,18 @@ impl Outbox {
         &self,
         service: u8,
         correlation: u64,
-        mut parts: Vec<Part>,
+        parts: Vec<Part>,
     ) -> Result<(), Rejected> {
         let units = self.units(size_of_parts(&parts));
         let permit = Arc::clone(&self.budget)
             .acquire_many_owned(units)
             .await
             .map_err(|_| Rejected { full: false })?;
-        // The first bytes share a write with the header and with other frames.
-        let mut first = Bytes::new();
-        if let Some(Part::Bytes(bytes)) = parts.first_mut() {
-            first = std::mem::take(bytes);
-            parts.remove(0);
-        }
         self.queue(
             Kind::Reply,
             service,
             correlation,
-            first,
+            Bytes::new(),
             parts,
             Some(permit),
         )
@@ -193,28 +187,32 @@ async fn write_all(mut writer: Writer, mut waiting: mpsc::UnboundedReceiver<Fram
     }
 }
 
+/// Gathers all bytes between two regions into vectored writes.
 async fn write_frames(writer: &mut Writer, frames: &[Frame]) -> io::Result<()> {
-    let mut first = 0;
-    for (index, frame) in frames.iter().enumerate() {
-        if !frame.parts.is_empty() {
-            write_bytes(writer, &frames[first..=index]).await?;
-            parts::write(writer, &frame.parts).await?;
-            first = index + 1;
+    let mut slices = Vec::with_capacity(frames.iter().map(|frame| 2 + frame.parts.len()).sum());
+    for frame in frames {
+        slices.push(IoSlice::new(&frame.header));
+        if !frame.payload.is_empty() {
+            slices.push(IoSlice::new(&frame.payload));
+        }
+        let mut wait_left = parts::LOAD_WAIT_MAX;
+        for part in &frame.parts {
+            match part {
+                Part::Bytes(bytes) if bytes.is_empty() => {}
+                Part::Bytes(bytes) => slices.push(IoSlice::new(bytes)),
+                Part::File(region) => {
+                    write_slices(writer, &mut slices).await?;
+                    slices.clear();
+                    parts::write_region(writer, &**region, &mut wait_left).await?;
+                }
+            }
         }
     }
-    write_bytes(writer, &frames[first..]).await
+    write_slices(writer, &mut slices).await
 }
 
-/// Writes the frames without their parts.
-async fn write_bytes(writer: &mut Writer, frames: &[Frame]) -> io::Result<()> {
-    let mut parts = Vec::with_capacity(frames.len() * 2);
-    for frame in frames {
-        parts.push(IoSlice::new(&frame.header));
-        if !frame.payload.is_empty() {
-            parts.push(IoSlice::new(&frame.payload));
-        }
-    }
-    let mut rest = parts.as_mut_slice();
+/// No slice may be empty.
+async fn write_slices(writer: &mut Writer, mut rest: &mut [IoSlice<'_>]) -> io::Result<()> {
     while !rest.is_empty() {
         let written = writer.write_vectored(rest).await?;
         if written == 0 {

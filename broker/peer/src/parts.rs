@@ -1,4 +1,4 @@
-//! A reply with parts that go from a file to the socket. On the wire it is an ordinary frame.
+//! A reply in parts, which go to the socket from where they are: memory or a file. On the wire it is an ordinary frame.
 
 use std::io;
 use std::os::fd::BorrowedFd;
@@ -11,7 +11,7 @@ use tokio::io::AsyncWriteExt;
 use tokio::time::{Instant, timeout};
 
 /// How long one frame waits for all its regions to load. Heartbeats and other replies wait behind it.
-const LOAD_WAIT_MAX: Duration = Duration::from_millis(100);
+pub(super) const LOAD_WAIT_MAX: Duration = Duration::from_millis(100);
 
 /// A piece of a reply's payload.
 pub enum Part {
@@ -46,36 +46,31 @@ impl Part {
     }
 }
 
-/// Needs a connection without TLS.
-pub(super) async fn write(writer: &mut Writer, parts: &[Part]) -> io::Result<()> {
-    let mut wait_left = LOAD_WAIT_MAX;
-    for part in parts {
-        let size = part.size_bytes();
-        let mut sent = 0;
-        let rest = match part {
-            Part::Bytes(bytes) => bytes.clone(),
-            Part::File(region) => {
-                while sent < size {
-                    let skip = sent;
-                    let taken = writer.write_with(|socket| region.send(socket, skip));
-                    match taken.await? {
-                        Some(taken) if taken > 0 => sent += taken,
-                        _ => break,
-                    }
-                }
-                if sent >= size {
-                    continue;
-                }
-                let began = Instant::now();
-                let loaded = timeout(wait_left, region.load()).await;
-                wait_left = wait_left.saturating_sub(began.elapsed());
-                match loaded {
-                    Ok(Some(bytes)) if bytes.len() == size => bytes.slice(sent..),
-                    _ => Bytes::from(vec![0; size - sent]),
-                }
-            }
-        };
-        writer.write_all(&rest).await?;
+/// Needs a connection without TLS. The time of a load is taken from `wait_left`.
+pub(super) async fn write_region(
+    writer: &mut Writer,
+    region: &dyn Region,
+    wait_left: &mut Duration,
+) -> io::Result<()> {
+    let size = region.size_bytes();
+    let mut sent = 0;
+    while sent < size {
+        let skip = sent;
+        let taken = writer.write_with(|socket| region.send(socket, skip));
+        match taken.await? {
+            Some(taken) if taken > 0 => sent += taken,
+            _ => break,
+        }
     }
-    Ok(())
+    if sent >= size {
+        return Ok(());
+    }
+    let began = Instant::now();
+    let loaded = timeout(*wait_left, region.load()).await;
+    *wait_left = wait_left.saturating_sub(began.elapsed());
+    let rest = match loaded {
+        Ok(Some(bytes)) if bytes.len() == size => bytes.slice(sent..),
+        _ => Bytes::from(vec![0; size - sent]),
+    };
+    writer.write_all(&rest).await
 }

@@ -19,6 +19,8 @@ const CHANGE_KNOWN_BYTES: usize = 4;
 const PARTITION_BYTES: usize = 20;
 /// A response takes over the memory of a run of this size. Each follower would otherwise cost its leader two copies of it.
 const LARGE_RUN_BYTES: usize = 8 << 20;
+/// In a response of parts, a run of this size is a part of its own. A smaller one is cheaper to copy.
+const PART_BYTES_MIN: usize = 4 << 10;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Request {
@@ -142,7 +144,7 @@ impl Response {
         };
         let size: usize = partitions
             .iter()
-            .map(|(_, _, answer)| 64 + copied_bytes(answer))
+            .map(|(_, _, answer)| 64 + copied_bytes(answer, LARGE_RUN_BYTES))
             .sum();
         let trailer = gaps::encode(partitions.iter().map(|(_, _, answer)| answer));
         let mut out = Vec::with_capacity(8 + size + trailer.len());
@@ -159,15 +161,15 @@ impl Response {
         out.into()
     }
 
-    /// The bytes that [`Self::encode`] would give if the file ranges were among the batches.
+    /// The bytes that [`Self::encode`] would give if the file ranges were among the batches. Copies only small runs.
     pub(super) fn encode_with_files(partitions: Vec<Outgoing>) -> Vec<Part> {
         let size: usize = partitions
             .iter()
-            .map(|(_, _, answer, _)| 64 + copied_bytes(answer))
+            .map(|(_, _, answer, _)| 64 + copied_bytes(answer, PART_BYTES_MIN))
             .sum();
         let mut parts = Vec::new();
         let trailer = gaps::encode(partitions.iter().map(|(_, _, answer, _)| answer));
-        let mut out: Vec<u8> = Vec::with_capacity(8 + size + trailer.len());
+        let mut out = BytesMut::with_capacity(8 + size + trailer.len());
         out.put_u8(0);
         put_count(&mut out, partitions.len());
         for (partition, epoch, answer, files) in partitions {
@@ -175,16 +177,19 @@ impl Response {
             out.put_i32(epoch.0);
             let file_bytes = files.iter().map(Part::size_bytes).sum();
             let runs = put_answer(&mut out, answer, file_bytes);
-            if !files.is_empty() {
-                parts.push(Part::Bytes(std::mem::take(&mut out).into()));
-                parts.extend(files);
+            for file in files {
+                push_part(&mut parts, &mut out, file);
             }
             for run in runs {
-                put_run(&mut out, run);
+                if run.len() < PART_BYTES_MIN {
+                    out.put_slice(&run);
+                } else {
+                    push_part(&mut parts, &mut out, Part::Bytes(run));
+                }
             }
         }
-        out.extend(trailer);
-        parts.push(Part::Bytes(out.into()));
+        out.put_slice(&trailer);
+        parts.push(Part::Bytes(out.freeze()));
         parts
     }
 
@@ -204,12 +209,21 @@ impl Response {
     }
 }
 
-fn copied_bytes(answer: &Answer) -> usize {
+/// Adds `part` after the bytes that `out` has gathered.
+fn push_part(parts: &mut Vec<Part>, out: &mut BytesMut, part: Part) {
+    if !out.is_empty() {
+        parts.push(Part::Bytes(out.split().freeze()));
+    }
+    parts.push(part);
+}
+
+/// The bytes in runs that are smaller than `below`.
+fn copied_bytes(answer: &Answer, below: usize) -> usize {
     let Answer::Records { batches, .. } = answer else {
         return 0;
     };
     let sizes = batches.iter().map(Bytes::len);
-    sizes.filter(|size| *size < LARGE_RUN_BYTES).sum()
+    sizes.filter(|size| *size < below).sum()
 }
 
 fn put_run(out: &mut Vec<u8>, run: Bytes) {
@@ -223,7 +237,7 @@ fn put_run(out: &mut Vec<u8>, run: Bytes) {
 }
 
 /// Puts all but the batches, and returns those. `file_bytes` of other batches go between.
-fn put_answer(out: &mut Vec<u8>, answer: Answer, file_bytes: usize) -> Vec<Bytes> {
+fn put_answer(out: &mut impl BufMut, answer: Answer, file_bytes: usize) -> Vec<Bytes> {
     let size_bytes = file_bytes + answer.size_bytes();
     match answer {
         Answer::Records {
@@ -434,6 +448,33 @@ mod tests {
             (partition(3), Epoch(2), records(&["e"])),
         ]);
         assert_eq!(Bytes::from(joined), copied.encode());
+    }
+
+    #[test]
+    fn a_response_of_parts_copies_only_small_runs() {
+        let sizes = [PART_BYTES_MIN, 5, 16_000, 16_000, PART_BYTES_MIN - 1];
+        let runs: Vec<Bytes> = (1_u8..)
+            .zip(sizes)
+            .map(|(n, size)| Bytes::from(vec![n; size]))
+            .collect();
+        let answer = || Answer::Records {
+            from: Offset(9),
+            high_watermark: Offset(8),
+            log_start: Offset(0),
+            batches: runs.clone(),
+            gaps: Gaps::default(),
+        };
+        let outgoing = [1, 2].map(|n| (partition(n), Epoch(2), answer(), Vec::new()));
+        let (mut joined, mut shared) = (Vec::new(), 0);
+        for part in Response::encode_with_files(outgoing.into()) {
+            if let Part::Bytes(bytes) = part {
+                shared += usize::from(runs.iter().any(|run| run.as_ptr() == bytes.as_ptr()));
+                joined.extend_from_slice(&bytes);
+            }
+        }
+        assert_eq!(shared, 6);
+        let answers = [1, 2].map(|n| (partition(n), Epoch(2), answer()));
+        assert!(Response::Partitions(answers.into()).encode() == joined);
     }
 
     #[test]

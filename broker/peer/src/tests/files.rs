@@ -90,3 +90,33 @@ async fn a_region_is_sent_or_loaded_or_zeroed_and_the_connection_stays() {
     let local = b.call(B, Service::Replica, Bytes::new()).await;
     assert_eq!(local, Ok(Bytes::from("copied")));
 }
+
+/// Replies with each byte of the request as a part, and an empty part after it.
+struct Scattered;
+
+impl Handler for Scattered {
+    fn call(&self, _from: BrokerId, _request: Bytes) -> BoxFuture<'static, Bytes> {
+        std::future::ready(Bytes::new()).boxed()
+    }
+
+    fn sends_files(&self) -> bool {
+        true
+    }
+
+    fn call_with_files(&self, _from: BrokerId, request: Bytes) -> BoxFuture<'static, Vec<Part>> {
+        let pieces = (0..request.len()).flat_map(|at| [request.slice(at..=at), Bytes::new()]);
+        let parts: Vec<Part> = pieces.map(Part::Bytes).collect();
+        std::future::ready(parts).boxed()
+    }
+}
+
+#[tokio::test]
+async fn a_reply_may_have_more_parts_than_one_write_takes() {
+    let ((a, _), (b, address)) = (mesh(A, "c").await, mesh(B, "c").await);
+    b.serve(Service::Replica, Arc::new(Scattered));
+    a.set_peers(BTreeMap::from([(B, address)]));
+    await_alive(&a, B, true).await;
+    let request = Bytes::from(CONTENT.repeat(500));
+    let reply = a.call(B, Service::Replica, request.clone()).await;
+    assert_eq!(reply, Ok(request));
+}
