@@ -236,6 +236,31 @@ async fn what_a_recycled_file_still_holds_is_not_read() {
 }
 
 #[tokio::test]
+async fn zeros_ahead_of_small_writes_spare_every_record() {
+    let dir = tempfile::tempdir().expect("directory");
+    let file_bytes = 512 << 10;
+    // Unlike the blocks of a new file, these show where zeros were written.
+    let path = file::path(dir.path(), 1);
+    std::fs::write(&path, vec![0xff_u8; file_bytes]).expect("written");
+    for indexes in [0..40, 40..100] {
+        let large = Config {
+            file_bytes,
+            ..config()
+        };
+        let (wal, thread) = Wal::open(dir.path(), large, ()).expect("opens");
+        append(&wal, indexes, 1, 3000).await;
+        wal.stop();
+        thread.join().expect("writer");
+    }
+    let content = std::fs::read(&path).expect("file");
+    assert_eq!(content.len(), file_bytes);
+    assert!(content[300 << 10..400 << 10].iter().all(|byte| *byte == 0));
+    assert_eq!(content.last(), Some(&0xff));
+    let (found, _) = started(dir.path()).expect("starts");
+    assert!(found.into_keys().eq(0..100));
+}
+
+#[tokio::test]
 async fn a_file_that_is_being_read_is_not_used_again() {
     let dir = tempfile::tempdir().expect("directory");
     with_wal(dir.path(), async |wal| append(wal, 0..4, 1, 300).await).await;

@@ -2,6 +2,7 @@
 
 mod reclaim;
 pub(super) mod thread;
+mod zeros;
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -15,6 +16,7 @@ use broker_runtime::slow_sync;
 use tokio::sync::watch;
 
 use self::reclaim::Shrinking;
+use self::zeros::Zeros;
 use super::super::GroupId;
 use super::damage::Hole;
 use super::log::Position;
@@ -47,6 +49,7 @@ struct Active {
     sequence: u64,
     file: Arc<File>,
     at: u64,
+    zeros: Zeros,
 }
 
 impl Writer {
@@ -76,7 +79,13 @@ impl Writer {
             config,
             logs,
             files,
-            active: Active { sequence, file, at },
+            active: Active {
+                sequence,
+                file,
+                at,
+                // Whether it was used before is not known, and zeros do no harm.
+                zeros: Zeros::of_new_file(),
+            },
             spares,
             stopping,
             room,
@@ -166,6 +175,7 @@ impl Writer {
         file::write_all_at(&self.active.file, &mut slices, at)?;
         slow_sync::WAL.time(|| durable::sync_data(&self.active.file))?;
         self.active.at = offset;
+        self.active.zeros.count(offset - at);
         self.synced.set(Position {
             file: sequence,
             offset,
@@ -192,6 +202,12 @@ impl Writer {
             None => self.allocate(sequence)?,
         };
         self.write(&[Record::marker(Kind::End)])?;
+        // A new spare has the number of the file that it becomes, and a freed one its old number.
+        let zeros = if spare == sequence {
+            Zeros::of_new_file()
+        } else {
+            Zeros::of_reused_file()
+        };
         let spare = file::spare_path(&self.dir, spare);
         let file = file::open(&spare)?;
         file.set_len(self.config.file_bytes as u64)?;
@@ -203,6 +219,7 @@ impl Writer {
             sequence,
             file,
             at: 0,
+            zeros,
         };
         self.reclaim(wanted_bytes)?;
         self.provide()

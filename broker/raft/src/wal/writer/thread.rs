@@ -49,10 +49,14 @@ impl Thread {
             let outcome = outcome.as_ref().copied();
             done(outcome.map_err(|e| io::Error::new(e.kind(), e.to_string())));
         }
-        if outcome.is_ok()
-            && let Err(error) = self.writer.shrink_if_quiet()
-        {
+        if outcome.is_err() {
+            return;
+        }
+        if let Err(error) = self.writer.shrink_if_quiet() {
             self.fail(&error);
+        } else if let Err(error) = self.writer.write_zeros_ahead() {
+            // No record depends on them.
+            tracing::debug!(%error, "zeros were not written ahead of the write-ahead log");
         }
     }
 }
