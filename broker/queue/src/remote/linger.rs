@@ -8,7 +8,8 @@
 //!
 //! A quiet broker does not make its clients pay for that. There a link judges each wait that has held an awaited request, such as
 //! a publish. After a wait in vain such requests go at once for a while ([`broker_raft::WaitBackoff`]). Settlements still wait, so they
-//! share the sync of the next publish and are not in its way.
+//! share the sync of the next publish and are not in its way. Behind an awaited request they wait for the next one even if they are as
+//! many as expected: otherwise lone publishes and their acknowledgements would take turns, each with a sync of its own.
 
 use std::time::Duration;
 
@@ -29,6 +30,7 @@ pub(super) struct Linger {
     expected: usize,
     until: Instant,
     holds_awaited: bool,
+    expects_awaited: bool,
 }
 
 impl Linger {
@@ -38,6 +40,7 @@ impl Linger {
             expected: (carried + waited).min(COUNT_MAX),
             until: now + limit,
             holds_awaited: true,
+            expects_awaited: false,
         }
     }
 
@@ -45,6 +48,14 @@ impl Linger {
     pub(super) fn holding_awaited(self, holds_awaited: bool) -> Self {
         Self {
             holds_awaited,
+            ..self
+        }
+    }
+
+    /// If `expects_awaited`, settlements do not fill the command: they wait for a request that a client awaits.
+    pub(super) fn expecting_awaited(self, expects_awaited: bool) -> Self {
+        Self {
+            expects_awaited,
             ..self
         }
     }
@@ -57,7 +68,12 @@ impl Linger {
         is_awaited: bool,
         now: Instant,
     ) -> Option<Duration> {
-        let waits = self.is_short(count, bytes) && (self.holds_awaited || !is_awaited);
+        let is_short = self.is_short(count, bytes);
+        let waits = if is_awaited {
+            is_short && self.holds_awaited
+        } else {
+            is_short || (self.expects_awaited && count < COUNT_MAX)
+        };
         (waits && now < self.until).then(|| self.until - now)
     }
 
@@ -111,6 +127,16 @@ mod tests {
         let linger = Linger::after(4, 0, now, LIMIT).holding_awaited(false);
         assert_eq!(linger.left(1, 0, false, now), Some(LIMIT));
         assert_eq!(linger.left(2, 0, true, now), None);
+    }
+
+    #[test]
+    fn settlements_do_not_stand_in_for_an_expected_awaited_request() {
+        let now = Instant::now();
+        let linger = Linger::after(1, 0, now, LIMIT).expecting_awaited(true);
+        assert_eq!(linger.left(1, 0, false, now), Some(LIMIT));
+        assert_eq!(linger.left(1, 0, true, now), None);
+        assert_eq!(linger.left(COUNT_MAX, 0, false, now), None);
+        assert_eq!(linger.left(1, 0, false, now + LIMIT), None);
     }
 
     #[test]

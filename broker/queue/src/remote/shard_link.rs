@@ -50,8 +50,8 @@ pub(super) async fn run(
     let mut leaders = remote.0.shards.leaders(shard);
     // How much the last command carried, when it was answered, and whether more waited by then.
     let (mut carried, mut answered, mut has_waited) = (0, now(), false);
-    // How long the last command took, and whether the broker was busy then.
-    let (mut round_trip, mut is_busy) = (Duration::ZERO, false);
+    // How long the last command took, whether the broker was busy then, and whether a client awaited it.
+    let (mut round_trip, mut is_busy, mut was_awaited) = (Duration::ZERO, false, false);
     let mut backoff = WaitBackoff::default();
     loop {
         let mut batches: Batches = Vec::new();
@@ -65,7 +65,8 @@ pub(super) async fn run(
                     gathered.add(first, || waiting.try_recv());
                     let waited = if has_waited { gathered.count } else { 0 };
                     let linger = Linger::after(carried, waited, answered, links.config().linger)
-                        .holding_awaited(is_busy || backoff.allows_wait(now()));
+                        .holding_awaited(is_busy || backoff.allows_wait(now()))
+                        .expecting_awaited(was_awaited && !is_busy);
                     let held = wait_for_more(&mut gathered, linger, &mut waiting).await;
                     if !is_busy && let Some(held) = held {
                         let was_useful =
@@ -124,7 +125,7 @@ pub(super) async fn run(
             leader = Some(answer.by);
         }
         (carried, answered) = (gathered.count, now());
-        round_trip = answered - sent;
+        (round_trip, was_awaited) = (answered - sent, gathered.is_awaited);
         is_busy = links.add_shard_load(carried);
         drop(gathered.permits);
     }

@@ -17,6 +17,7 @@ use tempfile::TempDir;
 use super::*;
 use crate::inflight::Inflight;
 use crate::links::{Batch, Host};
+use crate::protocol::Outcome;
 use crate::quorum::command::Command;
 use crate::session::{Consumer, Events};
 use crate::shard_load::BUSY_COUNT_MIN;
@@ -183,12 +184,26 @@ fn a_shard_is_told_what_a_cancelled_consumer_holds_before_that_is_forgotten() {
     process::simulate(|_| 0, main);
 }
 
-/// Sends so many requests at once, each in a batch of its own, and lets a [`STEP`] pass.
+/// Sends so many awaited requests.
 async fn ask(links: &Links, count: usize) {
+    send(links, count, || Op::Stats { call: 0 }).await;
+}
+
+async fn acknowledge(links: &Links) {
+    let op = || Op::Settle {
+        consumer: 1,
+        positions: vec![0],
+        outcome: Outcome::Ack,
+    };
+    send(links, 1, op).await;
+}
+
+/// Sends so many requests at once, each in a batch of its own, and lets a [`STEP`] pass.
+async fn send(links: &Links, count: usize, op: fn() -> Op) {
     let session = links.sessions()[0].key();
     let inflight = Arc::new(Inflight::new(1, links.budget().clone()));
     for _ in 0..count {
-        let (queue, op) = (1, Op::Stats { call: 0 });
+        let (queue, op) = (1, op());
         let batch = Batch {
             session,
             requests: vec![Request { queue, op }],
@@ -253,6 +268,33 @@ fn a_busy_broker_goes_on_waiting() {
         assert!(attached.links.add_shard_load(BUSY_COUNT_MIN));
         let commands = commands_of_lone_requests(&attached.links, &attached.members).await;
         assert_eq!(commands, 1);
+    };
+    process::simulate(|_| 0, main);
+}
+
+/// The number of requests in each command since the last call.
+fn command_sizes(members: &Members) -> Vec<usize> {
+    let commands = std::mem::take(&mut members.0.lock().commands);
+    commands.into_iter().map(|(_, size)| size).collect()
+}
+
+#[test]
+fn on_a_quiet_broker_an_acknowledgement_shares_the_command_of_the_next_request() {
+    let main = || async {
+        let attached = attached().await;
+        attached.members.0.lock().commands.clear();
+        for _ in 0..4 {
+            ask(&attached.links, 1).await;
+            acknowledge(&attached.links).await;
+        }
+        assert_eq!(command_sizes(&attached.members), [1, 2, 2, 2]);
+        sleep(attached.links.config().linger).await;
+        assert_eq!(command_sizes(&attached.members), [1], "the time is up");
+        // A consumer that takes a backlog one by one waits for no timer.
+        for _ in 0..3 {
+            acknowledge(&attached.links).await;
+        }
+        assert_eq!(command_sizes(&attached.members), [1, 1, 1]);
     };
     process::simulate(|_| 0, main);
 }
