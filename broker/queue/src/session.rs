@@ -589,7 +589,7 @@ impl Session {
 impl Drop for Session {
     fn drop(&mut self) {
         let consumers = std::mem::take(&mut *self.shared.consumers.lock());
-        for (consumer, attached) in consumers {
+        for (consumer, attached) in consumers.into_entries() {
             self.gather(&attached.queue, Op::Leave { consumer });
         }
         self.flush();

@@ -3,7 +3,11 @@
 //! A buffer of bytes exists only while it has contents. An empty list keeps at most [`LIST_BYTES_MAX`].
 //! A busy connection therefore allocates for each batch, and a lone message finds its lists in place.
 
+mod boxed_map;
+
 use std::collections::VecDeque;
+
+pub use boxed_map::BoxedMap;
 
 /// The room that an empty list of a connection may keep.
 pub const LIST_BYTES_MAX: usize = 1 << 10;

@@ -7,7 +7,6 @@ mod events;
 mod input;
 mod leaving;
 
-use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,6 +15,7 @@ use amqp10_wire::frame::HEARTBEAT;
 use amqp10_wire::{Condition, Error};
 use broker_net::socket::Socket;
 use broker_queue::{Event, Events, Shortage};
+use broker_runtime::idle::BoxedMap;
 use broker_vhost::direct_reply::Reply;
 use broker_vhost::hand_over::Greeted;
 use broker_vhost::revocation::{self, Revocation};
@@ -39,7 +39,7 @@ const PROBE_INTERVAL: Duration = Duration::from_secs(2);
 struct Connection {
     socket: Socket,
     cx: Context,
-    sessions: BTreeMap<u16, Session>,
+    sessions: BoxedMap<u16, Session>,
     /// Sessions that were begun.
     begun: u64,
     pace: Pace,
@@ -134,7 +134,7 @@ async fn open(
         socket: welcomed.socket,
         revocation: Revocation::new(&welcomed.client, access_changes),
         cx: Context::new(welcomed.client, config, welcomed.negotiated, queues),
-        sessions: BTreeMap::new(),
+        sessions: BoxedMap::default(),
         begun: 0,
         pace: Pace::new(front),
         tracked: front.tracking.enter(welcomed.described),

@@ -20,6 +20,7 @@ use amqp10_wire::flow::Windows;
 use amqp10_wire::performative::{Begin, Flow, Performative, reply};
 use amqp10_wire::{Condition, Error};
 use broker_queue::Receipt;
+use broker_runtime::idle::BoxedMap;
 use broker_vhost::access::Resource;
 use broker_vhost::topology::Client;
 use broker_vhost::tracking::{self, Which};
@@ -40,7 +41,7 @@ pub(crate) struct Session {
     id: u64,
     windows: Windows,
     handle_max: u32,
-    links: BTreeMap<u32, Link>,
+    links: BoxedMap<u32, Link>,
     /// Links that the broker has detached. The client may still send on them until it knows.
     detached: BTreeSet<u32>,
     publishers: usize,
@@ -75,7 +76,7 @@ impl Session {
             id,
             windows: Windows::new(begin),
             handle_max: begin.handle_max.min(cx.config.links_max.saturating_sub(1)),
-            links: BTreeMap::new(),
+            links: BoxedMap::default(),
             detached: BTreeSet::new(),
             publishers: 0,
             low_on_credit: Vec::new(),

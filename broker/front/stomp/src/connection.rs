@@ -10,11 +10,12 @@ mod sending;
 mod subscribing;
 mod tracked;
 
-use std::collections::{BTreeMap, HashMap, HashSet, VecDeque};
+use std::collections::{HashMap, HashSet, VecDeque};
 use std::io;
 use std::sync::Arc;
 
 use broker_queue::{ChannelId, Consumer, Event, Events, Session};
+use broker_runtime::idle::BoxedMap;
 use broker_vhost::listening::Accepted;
 use broker_vhost::memory_charge::MemoryCharge;
 use broker_vhost::publisher::Publisher;
@@ -82,7 +83,7 @@ struct Connection {
     /// The queues of `/queue/` destinations that this connection has declared.
     declared: HashSet<String>,
     /// Includes those that have ended but whose last deliveries may still come.
-    subscriptions: BTreeMap<Consumer, Subscription>,
+    subscriptions: BoxedMap<Consumer, Subscription>,
     active: HashMap<Tag, Consumer>,
     /// Events of queues that are not in the output yet.
     pending: VecDeque<Pending>,
@@ -159,7 +160,7 @@ impl Connection {
             publisher: Publisher::new(&client),
             needs_lease: true,
             declared: HashSet::new(),
-            subscriptions: BTreeMap::new(),
+            subscriptions: BoxedMap::default(),
             active: HashMap::new(),
             pending: VecDeque::new(),
             last_delivery: 0,

@@ -28,7 +28,8 @@ const TIMEOUT_MS_MIN: u64 = 60_000;
 
 pub(super) struct Drains {
     caller: Caller,
-    consumers: BTreeMap<u32, Drain>,
+    /// Boxed, because a map takes the room of eleven values with its first.
+    consumers: BTreeMap<u32, Box<Drain>>,
     paused: BTreeMap<u32, Paused>,
 }
 
@@ -64,7 +65,8 @@ impl Drains {
                 self.forget_ended(shared);
             }
             let drain = self.consumers.entry(consumer);
-            let drain = drain.or_insert_with(|| Drain::new(links, background::Kind::Drain));
+            let drain =
+                drain.or_insert_with(|| Box::new(Drain::new(links, background::Kind::Drain)));
             let bytes = deliveries.iter().map(|one| one.message.encoded().len());
             drain.add(deliveries.len(), bytes.sum());
         }

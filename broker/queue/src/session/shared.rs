@@ -1,9 +1,9 @@
 //! What the sending and the hearing half of a session both know, and hosts reach it by.
 
-use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 
+use broker_runtime::idle::BoxedMap;
 use machine::metadata::image::Queue;
 use model::BrokerId;
 use parking_lot::Mutex;
@@ -21,7 +21,7 @@ pub(crate) struct Shared {
     pub(super) key: SessionKey,
     pub(crate) mailbox: Mailbox,
     /// Those that came first are resumed first.
-    pub(super) consumers: Mutex<BTreeMap<u32, Attached>>,
+    pub(super) consumers: Mutex<BoxedMap<u32, Attached>>,
     pub(super) publishes: Mutex<Publishes>,
     pub(super) inflight: Arc<Inflight>,
     pub(super) moves_messages: AtomicBool,

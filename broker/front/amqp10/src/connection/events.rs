@@ -79,7 +79,7 @@ impl Connection {
         cx.flush();
         cx.publisher = Publisher::trusting_known_routes(&cx.client);
         let mut ended = Vec::new();
-        for (channel, session) in &mut self.sessions {
+        for (channel, session) in self.sessions.iter_mut() {
             if let Err(error) = session.check_rights(&cx.client) {
                 session.fail(cx, error);
                 ended.push(*channel);

@@ -60,7 +60,7 @@ impl Connection {
         if self.replies.open_len() == 0 {
             return self.flush();
         }
-        for (consumer, subscription) in &self.subscriptions {
+        for (consumer, subscription) in self.subscriptions.iter() {
             self.session.cancel(*consumer);
             if let Some(number) = subscription.receipt {
                 self.replies.complete(number, true);
