@@ -58,3 +58,43 @@ async fn a_connection_is_found_by_the_name_from_its_client_and_listed_with_it() 
         .map(|listed| listed.client_given_name().map(String::as_str));
     assert_eq!(names.collect::<Vec<_>>(), [Some("shop"), None]);
 }
+
+#[test]
+fn an_entry_is_small_and_gives_its_connection_back() {
+    assert!(size_of::<Entry>() <= 256, "{}", size_of::<Entry>());
+    for protocol in [None, Some("MQTT 5-0".to_owned())] {
+        let entered = Connection {
+            name: "peer -> local".to_owned(),
+            user: "zoë".to_owned(),
+            protocol,
+            heartbeat_s: 60,
+            ..connection("version", Value::Float(1.0))
+        };
+        let described = format!("{entered:?}");
+        let entry = Entry::new(entered);
+        assert_eq!(format!("{:?}", entry.connection()), described);
+        assert!(entry.is(&Which::OfUser("zoë".to_owned())));
+        assert!(entry.is(&Which::InVhost("/".to_owned())));
+        assert!(!entry.is(&Which::OfUser("/".to_owned())));
+    }
+}
+
+#[tokio::test]
+async fn a_control_wakes_its_connection_and_ends_with_it() {
+    let tracking = Tracking::start(Mesh::alone(BrokerId(0)));
+    let mut tracked = tracking.enter(connection("version", Value::Float(1.0)));
+    let entry = tracked.entry.clone();
+    let waiting = tokio::spawn(async move {
+        assert!(tracked.controls.recv().await.is_some());
+        tracked
+    });
+    tokio::task::yield_now().await;
+    assert!(entry.controls.offer(Control::Close(String::new())));
+    let tracked = waiting.await.unwrap();
+
+    let (asked, answer) = oneshot::channel();
+    assert!(entry.controls.offer(Control::Describe(asked)));
+    drop(tracked);
+    assert!(answer.await.is_err());
+    assert!(!entry.controls.offer(Control::Close(String::new())));
+}
