@@ -5,6 +5,7 @@
 
 mod bindings;
 mod inbox;
+mod subscribers;
 
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -27,6 +28,7 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 use self::bindings::Bindings;
 use self::inbox::Held;
 pub(crate) use self::inbox::{Fanned, Inbox, Reader};
+use self::subscribers::Subscribers;
 use crate::message::Arrived;
 use crate::{Mqtt, names};
 
@@ -62,8 +64,8 @@ struct Fanout {
 
 /// The state that the members and the task share.
 struct Shared {
+    subscribers: Mutex<FilterTree<Subscribers>>,
     /// Inboxes, keyed by their address in memory.
-    subscribers: Mutex<FilterTree<HashMap<usize, Arc<Inbox>>>>,
     members: Mutex<HashMap<usize, Arc<Inbox>>>,
     bindings: Bindings,
     /// Cancelled when the last member has left, or the queue is lost.
@@ -314,14 +316,14 @@ impl Task {
         let subscribers = self.shared.subscribers.lock();
         for topic in fanned.arrived.topics() {
             subscribers.for_each_match(topic, |inboxes| {
-                puts += inboxes.len();
-                for inbox in inboxes.values() {
+                inboxes.for_each(|inbox| {
+                    puts += 1;
                     let put = inbox.put(&fanned, position, room);
                     dropped += put.dropped;
                     if put.is_crowded {
                         crowded.push(inbox.clone());
                     }
-                }
+                });
             });
         }
         if dropped > 0 {
@@ -349,12 +351,12 @@ impl Member {
     pub(crate) async fn subscribe(&mut self, filters: &[&str]) -> Result<(), String> {
         let shared = &self.fanout.shared;
         for filter in filters {
-            let known = shared
+            let is_new = shared
                 .subscribers
                 .lock()
-                .get_or_insert_with(filter, HashMap::new)
-                .insert(self.number(), self.inbox.clone());
-            if known.is_none() {
+                .get_or_insert_with(filter, Subscribers::default)
+                .insert(&self.inbox);
+            if is_new {
                 shared.bindings.add(names::binding_key(filter));
                 self.filters.reserve_exact(1);
                 self.filters.push((*filter).into());
@@ -372,12 +374,12 @@ impl Member {
 
     /// Ends the subscriptions that are not `wanted`. False if none is left.
     pub(crate) fn retain(&mut self, wanted: impl Fn(&str) -> bool) -> bool {
-        let (shared, number) = (&self.fanout.shared, self.number());
+        let shared = &self.fanout.shared;
         for filter in self.filters.extract_if(.., |filter| !wanted(filter)) {
             let mut subscribers = shared.subscribers.lock();
             if subscribers
                 .get_mut(&filter)
-                .is_some_and(|inboxes| inboxes.remove(&number).is_some() && inboxes.is_empty())
+                .is_some_and(|inboxes| inboxes.remove(&self.inbox))
             {
                 subscribers.remove(&filter);
             }
@@ -392,7 +394,7 @@ impl Member {
     }
 
     fn number(&self) -> usize {
-        Arc::as_ptr(&self.inbox).addr()
+        subscribers::address(&self.inbox)
     }
 }
 
