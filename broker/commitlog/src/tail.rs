@@ -14,7 +14,7 @@ use model::{Offset, batch::Header};
 /// Bytes of tails kept over all logs when nothing else is said.
 const TAILS_BYTES_MAX: usize = 64 << 20;
 
-/// When more logs than this keep something, shared batches are copied before they are kept. Each is a part of a
+/// When more logs than this keep something, batches are copied before they are kept. Each is a part of a
 /// request or an answer of megabytes, which stays as long as the last of its parts: with thousands of logs,
 /// most of them quiet, some part always does.
 const SHARING_LOGS_MAX: usize = 256;
@@ -165,7 +165,7 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 
 impl Tail {
     /// Adds the batch that was just written and drops the oldest ones beyond the log's own bound.
-    pub(crate) fn push(&mut self, header: &Header, bytes: &Bytes) {
+    pub(crate) fn push(&mut self, header: &Header, bytes: Bytes) {
         if let Some(this) = self.unlisted.take() {
             self.budget.list(this);
         }
@@ -175,12 +175,10 @@ impl Tail {
         }
         // A batch above the log's bound is dropped below.
         let is_kept = bytes.len() <= self.bytes_max;
-        let are_many = self.budget.logs.load(Ordering::Relaxed) > SHARING_LOGS_MAX;
-        // A replica has already copied most batches out of their request or answer.
-        let bytes = if is_kept && are_many && !bytes.is_unique() {
-            Bytes::copy_from_slice(bytes)
+        let bytes = if is_kept && self.budget.logs.load(Ordering::Relaxed) > SHARING_LOGS_MAX {
+            Bytes::copy_from_slice(&bytes)
         } else {
-            bytes.clone()
+            bytes
         };
         self.batches.push_back(Kept {
             at: self.budget.clock.fetch_add(1, Ordering::Relaxed),
@@ -273,7 +271,7 @@ mod tests {
 
     fn push(tail: &RwLock<Tail>, batch: Bytes) {
         let header = Header::parse(&batch).unwrap();
-        tail.write().unwrap().push(&header, &batch);
+        tail.write().unwrap().push(&header, batch);
     }
 
     #[test]
@@ -290,11 +288,6 @@ mod tests {
         let another = budget.tail(1 << 20);
         push(&another, frame.slice(..));
         assert!(frame.is_unique());
-        let own = Bytes::copy_from_slice(&one(1, 0, 0));
-        let address = own.as_ptr();
-        push(&another, own);
-        let kept = another.read().unwrap().read(Offset(1), Offset(2), 1);
-        assert_eq!(kept.unwrap().first().unwrap().as_ptr(), address);
         drop((few, another));
         assert_eq!(budget.logs.load(Ordering::Relaxed), 0);
         assert_eq!(budget.used_bytes(), 0);

@@ -165,7 +165,7 @@ impl Log {
             .write()
             .unwrap_or_else(PoisonError::into_inner);
         for (header, bytes) in headers.iter().zip(batches) {
-            tail.push(header, bytes);
+            tail.push(header, bytes.clone());
         }
         drop(tail);
         self.config.resources.tail.relieve();
