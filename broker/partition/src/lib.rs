@@ -175,7 +175,7 @@ pub fn start(parts: Parts) -> std::io::Result<Partitions> {
         roster: roster.clone(),
     };
     mesh.serve(Service::Refetch, Arc::new(lender));
-    log_ends::serve(&mesh, roster.clone());
+    log_ends::serve(&mesh, metadata.clone(), roster.clone());
     let space = space::Space::watch(directory.clone(), config.disk_free_bytes_min, &telemetry);
     roster.backup().watch(&space);
     let logs = directory.join(PARTITIONS);

@@ -42,6 +42,8 @@ struct Inner {
     early: Early,
     /// The replicas whose log cannot be used, whether it is open or not.
     failed: RwLock<BTreeSet<TopicPartition>>,
+    /// Those of them whose log could not be opened because it is damaged.
+    damaged: RwLock<BTreeSet<TopicPartition>>,
     changes: watch::Sender<u64>,
     readers: Pool,
     lenders: Pool,
@@ -70,6 +72,7 @@ impl Roster {
             replicas: RwLock::default(),
             early: Early::default(),
             failed: RwLock::default(),
+            damaged: RwLock::default(),
             changes: watch::channel(0).0,
             readers,
             lenders,
@@ -141,9 +144,18 @@ impl Roster {
         let mut failed = self.0.failed.write();
         if has_failed {
             failed.insert(partition);
-        } else {
-            failed.remove(&partition);
+        } else if failed.remove(&partition) {
+            self.0.damaged.write().remove(&partition);
         }
+    }
+
+    /// The mark ends with the replica's failure.
+    pub(super) fn mark_damaged(&self, partition: TopicPartition) {
+        self.0.damaged.write().insert(partition);
+    }
+
+    pub(super) fn is_damaged(&self, partition: TopicPartition) -> bool {
+        self.0.damaged.read().contains(&partition)
     }
 
     /// Raised whenever a replica was opened, closed, changed its role or takes records again: coordinators

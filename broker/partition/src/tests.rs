@@ -3,6 +3,7 @@
 
 mod backup;
 mod compacted;
+mod damaged;
 mod delayed;
 mod idle;
 mod key_versions;

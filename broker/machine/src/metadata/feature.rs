@@ -36,6 +36,7 @@
 //! From it on, the times of points may go back, and the backup heals as [`super::archive::HEALING_LEVEL`] says.
 //! Level 11 also has the names in the users files ([`super::security::FileUsers`]).
 //! From level 11 on, compaction also purges tombstones and markers while a replica is outside the ISR.
+//! Level 11 also lets an election do without a damaged log ([`super::longest::DAMAGE_LEVEL`]).
 //!
 //! A new cluster is at the newest level from its first broker on, as Kafka formats them.
 

@@ -11,10 +11,14 @@ use std::collections::BTreeMap;
 use model::{BrokerId, Epoch, Offset, TopicPartition};
 use serde::{Deserialize, Serialize};
 
+use super::feature::Level;
 use super::image::{ConfigResource, Image, Partition};
 use super::partition;
 use super::recovery::Choice;
 use super::restarted::Kept;
+
+/// From this level on, a replica may report [`LogEnd::DAMAGED`]. An older controller would take that for an empty log.
+pub const DAMAGE_LEVEL: Level = Level(11);
 
 /// The end of one replica's log.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -27,6 +31,12 @@ pub struct LogEnd {
 impl LogEnd {
     /// The most epochs that a replica reports.
     const EPOCHS_MAX: usize = 16;
+
+    /// The report of a log that cannot be opened because it is damaged.
+    pub const DAMAGED: Self = Self {
+        end: -1,
+        epochs: Vec::new(),
+    };
 
     pub fn new(end: Offset, epochs: &[(Epoch, Offset)]) -> Self {
         let newest = epochs
@@ -122,12 +132,24 @@ struct Present<'a> {
 
 impl<'a> Present<'a> {
     fn log(&self, id: BrokerId) -> Option<&'a LogEnd> {
+        self.report(id).filter(|log| **log != LogEnd::DAMAGED)
+    }
+
+    fn report(&self, id: BrokerId) -> Option<&'a LogEnd> {
         self.logs.get(&id).filter(|_| self.image.is_active(id))
+    }
+
+    /// A damaged log opens only under a leader. The election does without it if a readable log has kept as much.
+    fn is_dispensable(&self, id: BrokerId) -> bool {
+        let mut restarted = self.partition.restarted.iter();
+        self.report(id) == Some(&LogEnd::DAMAGED)
+            && !self.partition.counts_on(id)
+            && restarted.any(|one| one.kept == Kept::Synced && self.log(one.broker).is_some())
     }
 
     fn includes(&self, wanted: impl Fn(BrokerId) -> bool) -> bool {
         let mut replicas = self.partition.replicas.iter();
-        replicas.all(|id| !wanted(*id) || self.log(*id).is_some())
+        replicas.all(|id| !wanted(*id) || self.log(*id).is_some() || self.is_dispensable(*id))
     }
 
     /// Among equal logs the preferred replica wins.

@@ -38,6 +38,11 @@ impl Offline {
     }
 }
 
+/// A damaged log stays open while its partition has no leader: the election needs its end, and there is no log to copy.
+pub(super) fn needs_open_log(membership: &Membership) -> bool {
+    membership.leader.is_none()
+}
+
 impl Driver {
     /// Takes note of a log that was not opened.
     pub(super) fn stays_offline(
@@ -51,6 +56,9 @@ impl Driver {
     ) {
         self.opened_all = false;
         self.context.roster.set_failed(partition, true);
+        if error.is_damage() {
+            self.context.roster.mark_damaged(partition);
+        }
         if !self.offline.contains_key(&partition) {
             tracing::error!(
                 %partition,
@@ -113,7 +121,7 @@ impl Driver {
         let Some(offline) = self.offline.get_mut(&partition) else {
             return false;
         };
-        if !(offline.damaged && counted_on) {
+        if !(offline.damaged && counted_on) || needs_open_log(membership) {
             return false;
         }
         offline.membership = membership.clone();

@@ -11,7 +11,7 @@ use bytes::Bytes;
 use commitlog::{Error, Hole};
 use model::{BrokerId, Offset, TopicPartition};
 
-use super::{Driver, hosted::Hosted};
+use super::{Driver, hosted::Hosted, offline::needs_open_log};
 
 impl Driver {
     /// Somebody found damage at `offset`, or was overtaken by a cut.
@@ -122,7 +122,8 @@ impl Driver {
         };
         let membership = hosted.local.machine().membership().clone();
         let counted_on = self.is_counted_on(&membership);
-        if !counted_on && membership.in_sync.contains(&self.context.this) {
+        let is_last_in_sync = !counted_on && membership.in_sync.contains(&self.context.this);
+        if is_last_in_sync || needs_open_log(&membership) {
             return;
         }
         tracing::error!(

@@ -116,6 +116,28 @@ fn any_two_killed_brokers_serve_without_the_third() {
 }
 
 #[test]
+fn election_does_without_a_damaged_log_only_if_a_readable_one_has_kept_as_much() {
+    use Kept::{All, Synced, Unknown};
+    let logs = [
+        (0, LogEnd::DAMAGED.end, &[][..]),
+        (1, 20, ONE),
+        (2, 30, ONE),
+    ];
+    for (kept, elected) in [
+        ([Synced, Synced, Synced], Some((2, false))),
+        ([Synced, Synced, Unknown], Some((2, false))),
+        ([Synced, Unknown, Unknown], None),
+        ([All, Synced, Synced], None),
+    ] {
+        let returned: Vec<_> = (0..).zip(kept).collect();
+        let mut scene = Scene::after_outage(2, &returned);
+        assert_eq!(scene.elect(&logs[..2], false), None, "{kept:?}");
+        assert_eq!(scene.elect(&logs[..1], true), None, "{kept:?}");
+        assert_eq!(scene.elect(&logs, false), elected, "{kept:?}");
+    }
+}
+
+#[test]
 fn after_a_power_loss_only_synced_acknowledgements_do_without_the_third() {
     let two = [(0, 30, ONE), (1, 20, ONE)];
     let mut scene = Scene::after_outage(2, &[(0, Kept::Synced), (1, Kept::Synced)]);
