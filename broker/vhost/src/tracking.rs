@@ -73,19 +73,23 @@ impl Tracking {
 
     /// Counts a connection in. Its number is given here.
     pub fn enter(&self, connection: Connection) -> Tracked {
+        let (sender, controls) = controls::channel();
         let mut here = self.0.here.write();
         here.last += 1;
         let number = here.last;
-        let entry = Arc::new(Entry::new(Connection {
-            number,
-            ..connection
-        }));
+        let entry = Arc::new(Entry::new(
+            Connection {
+                number,
+                ..connection
+            },
+            sender,
+        ));
         here.open.insert(number, entry.clone());
         Tracked {
             tracking: self.clone(),
             number,
-            controls: Controls(entry.clone()),
             entry,
+            controls,
         }
     }
 

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use crate::topology::Client;
 
 /// The client property with which a client names its connection.
-const GIVEN_NAME: &str = "connection_name";
+pub(super) const GIVEN_NAME: &str = "connection_name";
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Connection {
