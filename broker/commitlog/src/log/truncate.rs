@@ -34,9 +34,20 @@ impl Log {
     /// [`Self::mend`] completes the truncation. [`Error::Corrupt`] when damage hides the place of the cut.
     pub fn truncate_to(&mut self, offset: Offset) -> Result<(), Error> {
         let Some(truncation) = self.plan_truncation(offset)? else {
-            return Ok(());
+            return self.forget_epoch_without_records(offset);
         };
         self.truncate(truncation)?;
+        self.sync_or_poison()
+    }
+
+    /// A log whose records were all deleted keeps its last epoch, which then begins at the end. A leader that lacks
+    /// that epoch would ask for the same cut again and again.
+    fn forget_epoch_without_records(&mut self, offset: Offset) -> Result<(), Error> {
+        if self.reader.epochs_from(offset).is_empty() {
+            return Ok(());
+        }
+        self.lock_epochs().truncate_end(offset);
+        self.dirty_epochs = true;
         self.sync_or_poison()
     }
 

@@ -5,6 +5,7 @@ use machine::replica::{Membership, Rules};
 use model::{BrokerId, TopicId, TopicPartition, batch::Builder};
 
 use super::*;
+use crate::serving::{Looked, Source, Standing, look};
 use crate::{Opening, Timing};
 
 const RULES: Rules = Rules {
@@ -88,6 +89,28 @@ fn log_that_is_to_begin_inside_a_batch_takes_it_whole_and_begins_there() {
         (Offset(25), Offset(30))
     );
     assert_eq!(log.read(Offset(25), 1).unwrap(), [batch(24)]);
+}
+
+#[test]
+fn emptied_follower_agrees_with_a_leader_that_lacks_its_last_epoch() {
+    let directories = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    let [mut local, mut leader] = directories.each_ref().map(|one| follower(one.path()));
+    for (replica, epoch) in [(&mut local, 5), (&mut leader, 4)] {
+        let mut builder = Builder::new(Offset(0)).leader_epoch(Epoch(epoch));
+        builder.push(7, None, None);
+        replica.log.append(&[builder.build().unwrap()]).unwrap();
+        replica.log.delete_before(Offset(1)).unwrap();
+    }
+    let look = |local: &Local| {
+        let standing = Standing::of(local.reader(), Epoch(6), false);
+        look(leader.reader(), &standing, 1, Source::Disk, || Offset(1))
+    };
+    let Looked::Answer(answer @ Answer::Diverging { .. }) = look(&local) else {
+        panic!("the leader does not know epoch 5");
+    };
+    assert!(local.fetched(Epoch(0), answer, 0).0);
+    assert!(matches!(look(&local), Looked::Nothing));
+    assert_eq!(local.log().end_offset(), Offset(1));
 }
 
 #[test]
