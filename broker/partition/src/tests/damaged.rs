@@ -36,7 +36,7 @@ fn assign(replica: &Handle, leader: Option<i32>, partition_epoch: i32) {
         topic: "t".into(),
         membership: Membership {
             leader: leader.map(BrokerId),
-            leader_epoch: model::Epoch(partition_epoch),
+            leader_epoch: Epoch(partition_epoch),
             partition_epoch,
             replicas: vec![BrokerId(1), BrokerId(2)],
             in_sync: vec![BrokerId(1)],
