@@ -11,7 +11,6 @@ use broker_auth::{Login, Origin, Permissions, Rights};
 use machine::access::Action;
 use machine::metadata::image::{Destination, Exchange, ExchangeKind, Image, Vhost};
 use machine::metadata::user::Granted;
-use machine::policy::Source;
 use parking_lot::Mutex;
 
 use super::Front;
@@ -148,14 +147,6 @@ impl Access {
         *self.elsewhere.lock() = None;
     }
 
-    /// Frees the compiled patterns of a connection that expects no further check. The next check compiles them again.
-    #[inline]
-    pub fn rest(&mut self) {
-        for known in [self.known.get_mut(), self.elsewhere.get_mut()] {
-            known.take_if(|known| compiles_quickly(&known.granted));
-        }
-    }
-
     /// The connection has made a binding, or has removed it.
     pub(crate) fn note_binding(&self, request: &BindingRequest, is_bound: bool) {
         if !self.login.lock().is_of_author() {
@@ -220,15 +211,6 @@ impl Access {
         }
         known.as_mut().is_some_and(|known| ask(&mut known.rights))
     }
-}
-
-/// A pattern of the dialect before PCRE may expand to large classes of Unicode, so it is compiled only once.
-fn compiles_quickly(granted: &Granted) -> bool {
-    let is_pcre = |source: &Source| matches!(source, Source::Pcre { .. });
-    let mut names = granted.permission.iter();
-    let mut topics = granted.topics.values();
-    names.all(|of| is_pcre(&of.configure) && is_pcre(&of.write) && is_pcre(&of.read))
-        && topics.all(|of| is_pcre(&of.write) && is_pcre(&of.read))
 }
 
 impl Client {
@@ -324,28 +306,5 @@ impl Client {
             user: self.user.clone(),
             advice: String::new(),
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use machine::metadata::user::Permission;
-
-    use super::*;
-
-    #[test]
-    fn a_pattern_of_the_earlier_dialect_keeps_the_rights_in_memory() {
-        let pcre = || Source::Pcre { pcre: ".*".into() };
-        let granted = |read| Granted {
-            permission: Some(Arc::new(Permission {
-                configure: pcre(),
-                write: pcre(),
-                read,
-            })),
-            ..Granted::default()
-        };
-        assert!(compiles_quickly(&Granted::default()));
-        assert!(compiles_quickly(&granted(pcre())));
-        assert!(!compiles_quickly(&granted(Source::from(".*"))));
     }
 }

@@ -198,10 +198,6 @@ impl Connection {
             member.inbox.set_reader(self.reader());
         }
         self.socket.trim_input();
-        // Deliveries check no rights. Memory that is freed only seconds later would stay as a hole between other connections.
-        if self.publisher.is_none() {
-            self.client.access.rest();
-        }
         // Blocked publishers must not use up the room that subscribers need to end the shortage.
         let unfinished = if self.is_blocked() {
             0
