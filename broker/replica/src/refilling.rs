@@ -100,6 +100,11 @@ impl Local {
         Membership { leader, ..agreed }
     }
 
+    /// Whether this replica is elected, and takes the role when its log is refilled.
+    pub fn is_about_to_lead(&self) -> bool {
+        self.elected.is_some()
+    }
+
     /// Every transaction in a slab was decided, but its marker may have been lost with the records behind the store's `end`.
     fn markers(&self, end: Offset, aborted: &[Aborted], wall_ms: i64) -> Vec<Bytes> {
         let epoch = self.machine.membership().leader_epoch;

@@ -62,7 +62,9 @@ impl Driver {
 
 impl Hosted {
     fn serves_clients(&self) -> bool {
-        self.local.machine().is_leading() || self.shared.nearby.is_read()
+        self.local.machine().is_leading()
+            || self.local.is_about_to_lead()
+            || self.shared.nearby.is_read()
     }
 
     /// Such a log gets no summary, so that the next start checks its end.
