@@ -388,6 +388,8 @@ impl Driver {
             match opened {
                 Ok(mut hosted) => {
                     hosted.set_tier(self.tiers.get(&partition).copied());
+                    hosted.scrubbing.awaits_leader =
+                        self.is_damaged(partition) && offline::needs_open_log(&membership);
                     self.offline.remove(&partition);
                     self.context.roster.set_failed(partition, false);
                     let early = self.context.roster.opened(hosted.handle());
@@ -406,7 +408,11 @@ impl Driver {
         let unheard = self.unheard.clone();
         self.with(partition, |hosted| {
             hosted.lost(unheard, now_ms);
+            let can_repair = !offline::needs_open_log(&membership);
             hosted.assign(membership, settings, now_ms);
+            if can_repair && std::mem::take(&mut hosted.scrubbing.awaits_leader) {
+                hosted.begin_scrub();
+            }
         });
         self.maintain_tier(partition, now_ms);
         self.has_assigned = true;

@@ -56,7 +56,8 @@ impl Driver {
     ) {
         self.opened_all = false;
         self.context.roster.set_failed(partition, true);
-        if error.is_damage() {
+        // A read error may pass, and the log may then be the longest.
+        if matches!(error, Error::Corrupt { .. } | Error::MissingSegment { .. }) {
             self.context.roster.mark_damaged(partition);
         }
         if !self.offline.contains_key(&partition) {

@@ -117,25 +117,29 @@ impl Driver {
 
     /// Gives the log up for a copy of another.
     fn copy_again(&mut self, partition: TopicPartition, error: &Error, now_ms: i64) {
-        let Some(hosted) = self.hosted.get(&partition) else {
+        let Some(hosted) = self.hosted.get_mut(&partition) else {
             return;
         };
         let membership = hosted.local.machine().membership().clone();
+        if needs_open_log(&membership) {
+            hosted.scrubbing.awaits_leader = true;
+            return;
+        }
+        let topic = hosted.topic.clone();
         let counted_on = self.is_counted_on(&membership);
-        let is_last_in_sync = !counted_on && membership.in_sync.contains(&self.context.this);
-        if is_last_in_sync || needs_open_log(&membership) {
+        if !counted_on && membership.in_sync.contains(&self.context.this) {
             return;
         }
         tracing::error!(
             %partition,
-            topic = %hosted.topic,
+            %topic,
             error = error as &dyn std::error::Error,
             "damaged log is given up, since others have it whole, and copied again"
         );
         let Some(hosted) = self.take_out(partition) else {
             return;
         };
-        let (topic, settings) = (hosted.topic.clone(), hosted.settings());
+        let settings = hosted.settings();
         if let Some(producers) = hosted.local.prepare_close() {
             producers.put(false);
         }

@@ -25,6 +25,8 @@ pub(super) struct Scrubbing {
     pub(super) asked: BTreeSet<Offset>,
     /// Where those begin that were spoken of.
     pub(super) told: BTreeSet<Offset>,
+    /// The log is damaged, and stays open for an election. A scrub finds the damage again when the partition has a leader.
+    pub(super) awaits_leader: bool,
 }
 
 impl Scrubbing {

@@ -36,7 +36,7 @@ fn assign(replica: &Handle, leader: Option<i32>, partition_epoch: i32) {
         topic: "t".into(),
         membership: Membership {
             leader: leader.map(BrokerId),
-            leader_epoch: Epoch(partition_epoch),
+            leader_epoch: model::Epoch(partition_epoch),
             partition_epoch,
             replicas: vec![BrokerId(1), BrokerId(2)],
             in_sync: vec![BrokerId(1)],
@@ -56,13 +56,13 @@ fn fail_repair(replica: &Handle, hole: commitlog::Hole) {
 
 /// Returns when the driver has done all earlier jobs.
 async fn await_driver(replica: &Handle) {
-    let (answer, passed) = tokio::sync::oneshot::channel();
+    let (answer, passed) = oneshot::channel();
     replica.0.mailbox.send(Job::Pass { answer });
     passed.await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn damaged_log_stays_open_for_the_election() {
+async fn damaged_log_stays_open_for_the_election_and_is_repaired_after_it() {
     let (cluster, partition, follower, hole) = damaged_follower().await;
     assign(&follower, None, EPOCH);
     fail_repair(&follower, hole);
@@ -70,6 +70,14 @@ async fn damaged_log_stays_open_for_the_election() {
     cluster.until(2, partition, |s| s.leader.is_none()).await;
     let report = log_end(&cluster.roster(2), partition, EPOCH, true);
     assert_eq!(report.map(|log| log.end), Some(2));
+
+    let segment = |broker| std::fs::read(segment_of(cluster.directory(broker), partition)).unwrap();
+    let mut changes = cluster.roster(2).changes();
+    assign(&follower, Some(1), EPOCH + 1);
+    while segment(2) != segment(1) {
+        let changed = tokio::time::timeout(Duration::from_secs(30), changes.changed());
+        changed.await.unwrap().unwrap();
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]
