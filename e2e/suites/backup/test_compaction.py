@@ -106,7 +106,9 @@ class Compaction(Tiering):
         self.await_purge(lambda: topic.segments(topic.leader()), b"cleared/", lambda: first.retain(kept, b"value"))
         away.process.send_signal(signal.SIGCONT)
         until("the return to the ISR", lambda: away.node in topic.state()["isr"])
-        self.assertEqual(self.enterContext(Mqtt(away)).retained_up_to(kept), [kept])
+        # The broker learns of its own unfencing later than the leader does.
+        client = until("a login at that broker", lambda: Mqtt(away), despite=(ConnectionRefusedError,))
+        self.assertEqual(self.enterContext(client).retained_up_to(kept), [kept])
 
     def test_a_new_replica_hides_aborted_records_whose_marker_the_next_leader_has_purged(self):
         self.start(3)
@@ -192,7 +194,11 @@ class Mqtt(contextlib.AbstractContextManager):
         self.socket = socket.create_connection(("127.0.0.1", broker.ports["MQTT"]), DEADLINE_S)
         self.input = self.socket.makefile("rb")
         self.send(0x10, self.text(b"MQTT") + b"\x04\xc2\0\0" + self.text(b"") + self.text(b"guest") * 2)
-        assert self.receive() == (0x20, b"\0\0")
+        answer = self.receive()
+        if answer == (0x20, b"\0\3"):
+            self.socket.close()
+            raise ConnectionRefusedError("the broker is unavailable")
+        assert answer == (0x20, b"\0\0"), answer
 
     def __exit__(self, *_):
         self.socket.close()
