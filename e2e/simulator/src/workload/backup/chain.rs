@@ -188,7 +188,8 @@ impl Step {
             Self::Topic(_) | Self::Queue(_) => false,
         };
         logs["count"].as_u64() > Some(names.len() as u64)
-            || names.iter().filter_map(|name| name.as_str()).any(is_own)
+            || (names.iter().filter_map(|name| name.as_str()))
+                .any(|name| is_own(name.trim_end_matches(" (not uploaded yet, so it is empty)")))
     }
 }
 
