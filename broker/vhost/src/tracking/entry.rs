@@ -1,4 +1,4 @@
-//! What a broker keeps about one of its open connections.
+//! A broker's record of one open connection.
 
 use std::sync::atomic::AtomicUsize;
 
