@@ -33,7 +33,7 @@ use super::policies::Policies;
 use super::pressure::Pressure;
 use super::progress::Progress;
 use super::protocol::{LINKS_LEVEL, Op, QueueId, Refusal, Reply, Request, Response, SessionKey};
-use super::remote::Remote;
+use super::remote::{Applied, Remote};
 use super::session::Shared;
 use super::shard_load::ShardLoad;
 use super::store::capture::Pins;
@@ -467,8 +467,13 @@ impl Links {
     }
 
     /// See [`Remote::command`].
-    pub(super) async fn command(&self, shard: ShardId, command: Bytes) -> Option<Bytes> {
+    pub(super) async fn apply(&self, shard: ShardId, command: Bytes) -> Option<Applied> {
         self.remote.get()?.command(shard, command).await
+    }
+
+    /// The reply of [`Self::apply`].
+    pub(super) async fn command(&self, shard: ShardId, command: Bytes) -> Option<Bytes> {
+        Some(self.apply(shard, command).await?.reply)
     }
 
     pub(crate) fn driver_of(&self, queue: QueueId) -> usize {

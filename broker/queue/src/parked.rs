@@ -1,14 +1,21 @@
 //! Keys that are parked in quorum queues (`x-max-parked`), as whoever runs them sees them, and decides about them.
 
-use bytes::Bytes;
+use std::time::Duration;
+
+use broker_runtime::clock::sleep;
 use machine::metadata::image::{Queue, QueueKind};
 use machine::queue::{MAX_PARKED, Resolution, group};
 
 use super::Queues;
 use super::codec::Malformed;
 use super::message::Reason;
+use super::moving;
 use super::quorum::command::Command;
 use super::quorum::parking::{self, Resolve};
+use super::remote::Applied;
+
+/// The pause before a shard is asked again for a report.
+const RETRY: Duration = Duration::from_millis(25);
 
 /// What is parked in a queue.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -48,7 +55,7 @@ pub enum ParkedError {
         "keys are parked from level 4 of millrace.version on; raise it when every broker has this build"
     )]
     LevelTooLow,
-    #[error("the queue is deleted, or its shard has just changed its leader; try again")]
+    #[error("the queue has just been deleted")]
     Unavailable,
 }
 
@@ -62,8 +69,14 @@ impl Queues {
             queue: queue.id,
             group: key.map(group),
         };
-        let reply = self.ask_parking(queue, &command).await?;
-        parking::report(reply).map_err(|Malformed| ParkedError::Unavailable)
+        loop {
+            let reply = self.ask_parking(queue, &command).await?.reply;
+            // The reply is also empty if the member has lost its leadership before it applied the command.
+            if !reply.is_empty() || moving::current(&self.links.image(), queue).is_none() {
+                return parking::report(reply).map_err(|Malformed| ParkedError::Unavailable);
+            }
+            sleep(RETRY).await;
+        }
     }
 
     /// Decides about a key that is parked now, or all of them. What fails again meanwhile is parked anew.
@@ -83,11 +96,18 @@ impl Queues {
             until: now.until,
             resolution,
         });
-        let reply = self.ask_parking(queue, &command).await?;
-        parking::resolved(reply).map_err(|Malformed| ParkedError::Unavailable)
+        let applied = self.ask_parking(queue, &command).await?;
+        let resolved =
+            parking::resolved(applied.reply).map_err(|Malformed| ParkedError::Unavailable)?;
+        if applied.was_sent_again && resolved.keys == 0 {
+            // An earlier leader has applied the command, and its reply was lost.
+            let (keys, messages) = (now.keys, now.messages);
+            return Ok(Resolved { keys, messages });
+        }
+        Ok(resolved)
     }
 
-    async fn ask_parking(&self, queue: &Queue, command: &Command) -> Result<Bytes, ParkedError> {
+    async fn ask_parking(&self, queue: &Queue, command: &Command) -> Result<Applied, ParkedError> {
         let QueueKind::Quorum { shard } = queue.kind else {
             return Err(ParkedError::ParksNone);
         };
@@ -97,8 +117,8 @@ impl Queues {
         if !self.links.is_at_level_4() {
             return Err(ParkedError::LevelTooLow);
         }
-        let reply = self.links.command(shard, command.encode()).await;
-        reply.ok_or(ParkedError::Unavailable)
+        let applied = self.links.apply(shard, command.encode()).await;
+        applied.ok_or(ParkedError::Unavailable)
     }
 }
 

@@ -80,6 +80,13 @@ struct Inner {
     to_brokers: Mutex<HashMap<BrokerId, mpsc::UnboundedSender<pusher::Charged>>>,
 }
 
+/// A command that a leader of a shard has applied.
+pub(crate) struct Applied {
+    pub(crate) reply: Bytes,
+    /// If so, an earlier leader may have applied it too.
+    pub(crate) was_sent_again: bool,
+}
+
 /// The near end of a link.
 #[derive(Clone)]
 struct Link {
@@ -145,9 +152,12 @@ impl Remote {
     }
 
     /// Has whoever leads a shard carry out a command that may take effect twice. `None` when none can take it.
-    pub(crate) async fn command(&self, shard: ShardId, command: Bytes) -> Option<Bytes> {
+    pub(crate) async fn command(&self, shard: ShardId, command: Bytes) -> Option<Applied> {
         let answer = shard_link::propose(self, shard, &command, None).await;
-        answer.reply.ok()
+        Some(Applied {
+            reply: answer.reply.ok()?,
+            was_sent_again: !answer.at_once,
+        })
     }
 
     /// The digest that a member of a shard took at that index; `None` when it does not tell in time.

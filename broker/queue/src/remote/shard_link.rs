@@ -175,7 +175,7 @@ pub(super) struct Answer {
     pub(super) by: BrokerId,
     pub(super) reply: Result<Bytes, Never>,
     /// By who was asked first. Otherwise others may have led meanwhile, and have carried it out.
-    at_once: bool,
+    pub(super) at_once: bool,
 }
 
 /// What is to be tried in place of a batch that no leader can take, the last first. A single request is refused.

@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used, clippy::indexing_slicing)]
 
 mod breaks;
+mod parked;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
