@@ -14,7 +14,7 @@ from confluent_kafka import Consumer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 from lib.api import Refused
 from lib.case import BACKUP, Case
-from lib.wait import DEADLINE_S, IS_SLOW, until
+from lib.wait import DEADLINE_S, IS_SLOW, UNAVAILABLE, until
 
 MIB = 1 << 20
 KINDS = ("classic", "quorum")
@@ -479,3 +479,25 @@ class Following(StandbyCase):
         verb(standby, "fail-over")
         self.assertEqual(standby.values("orders"), [b"first", b"second"])
         self.assertEqual(set(store.path.rglob("*")), files)
+
+    def test_a_repeated_order_does_not_delay_the_fail_over_before_a_damaged_point(self):
+        store, lost = self.folder(), os.urandom(1000).hex().encode()
+        primary = self.backed_up(store)
+        primary.topic("orders")
+        primary.produce("orders", [b"first"])
+        standby = self.standby(store)
+        catch_up(standby, primary)
+        standby.kill()
+        # Each fetch takes a while before it meets the damage.
+        primary.produce("orders", [*numbered(40, size=MIB // 2), lost])
+        primary.await_point()
+        primary.kill()
+        for file in store.files("objects"):
+            file.write_bytes(file.read_bytes().replace(lost, lost[::-1]))
+
+        standby.start()
+        await_restore(standby, "the damage", lambda of: "is damaged" in (of["problem"] or ""))
+        # The operator repeats its order in each reconcile.
+        order = ("ADMIN", "POST", "/v1/standby/fail-over")
+        until("the start", lambda: standby.brokers[0].http(*order)["phase"] == "finished", despite=UNAVAILABLE)
+        self.assertEqual(standby.values("orders"), [b"first"])

@@ -20,7 +20,8 @@ use super::staging;
 use super::state::{Folder, State};
 
 const TEND_INTERVAL: Duration = Duration::from_secs(30);
-/// The longest wait after a failure, so that a store that answers again is noticed soon.
+/// The longest wait after a failure, so that a store that answers again is noticed soon. A retry clears the reported
+/// problem, so this must exceed the time for which a fail-over waits for a failing fetch.
 const RETRY_DELAY_MAX: Duration = Duration::from_secs(5);
 
 struct Follower<'a> {
@@ -54,7 +55,7 @@ pub(super) async fn run(restores: &Restores, settings: &Settings, store: &Store,
     let (mut images, mut failures) = (restores.0.metadata.watch(), 0);
     loop {
         let image = Arc::clone(&images.borrow_and_update());
-        let sealed = is_sealed(&image);
+        let (sealed, restore) = (is_sealed(&image), image.restore.clone());
         let outcome = Box::pin(follower.turn(image)).await;
         let problem = outcome.as_ref().err().map(Trouble::to_string);
         (restores.0.reporter).edit(|report| report.fault.clone_from(&problem));
@@ -74,7 +75,11 @@ pub(super) async fn run(restores: &Restores, settings: &Settings, store: &Store,
                 let changed = async { drop(images.wait_for(|of| is_sealed(of) != sealed).await) };
                 let _unchanged = timeout(pause(failures), changed).await;
             }
-            _ => drop(timeout(pause(failures).min(RETRY_DELAY_MAX), images.changed()).await),
+            _ => {
+                // A repeated order publishes an image too, and must not end the pause.
+                let changed = async { drop(images.wait_for(|of| of.restore != restore).await) };
+                let _unchanged = timeout(pause(failures).min(RETRY_DELAY_MAX), changed).await;
+            }
         }
         failures += 1;
     }

@@ -3,7 +3,7 @@
 use std::rc::Rc;
 use std::time::Duration;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 use simulated_os::{random, time, trace};
 
 use super::{Backup, UNREAD_DAMAGE};
@@ -146,7 +146,17 @@ impl<'a> Standby<'a> {
     async fn take_over(&self, order: &str) {
         let (cluster, path) = (&self.cluster, format!("/v1/standby/{order}"));
         let ordering = async {
-            while self.status().await["phase"] != "finished" {
+            let mut noted = Value::Null;
+            loop {
+                let status = self.status().await;
+                if status["phase"] == "finished" {
+                    return;
+                }
+                let state = json!([status["phase"], status["point"], status["problem"]]);
+                if state != noted {
+                    trace::note("standby", format_args!("the status is {status}"));
+                    noted = state;
+                }
                 drop(admin::try_once(cluster, "POST", &path, &Value::Null).await);
                 time::sleep(random::millis(200..=1_500)).await;
             }
