@@ -108,6 +108,7 @@ pub(super) async fn supervise(metadata: Handle, group: Group, mesh: Mesh, growth
     let mut images = metadata.watch();
     let mut warned = false;
     while leader.wait_for(|leader| *leader == this).await.is_ok() {
+        group.await_replay().await;
         let image = images.borrow_and_update().clone();
         let status = group.status();
         if !status.changing && growth.lacks_voters(&image, status.voters.len()) {

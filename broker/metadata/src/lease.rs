@@ -6,7 +6,8 @@
 //! has applied it or has no older lease left ([`super::applied`]). So the holder of a lease knows every queue and binding
 //! whose declare has been answered.
 //!
-//! A voter that has lost its log may have applied a declare before the loss. So it answers only when it has its log again.
+//! A voter may have applied a declare before a restart, or before the loss of its log. So it answers only when it has its
+//! log again, and has applied it.
 //!
 //! A renewal needs no leader and writes nothing, so elections do not interrupt it.
 

@@ -75,14 +75,7 @@ pub(super) async fn fence_ended(
         return Err(Unavailable);
     }
     // A new controller may still be replaying its log.
-    let (last_index, mut applied) = (group.status().last_index, group.applied());
-    let caught_up = async {
-        applied
-            .wait_for(|applied| *applied >= last_index)
-            .await
-            .is_ok()
-    };
-    if timeout(SUBMIT_TIMEOUT, caught_up).await != Ok(true) {
+    if timeout(SUBMIT_TIMEOUT, group.await_replay()).await.is_err() {
         return Err(Unavailable);
     }
     let image = metadata.image();

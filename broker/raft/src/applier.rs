@@ -63,6 +63,8 @@ struct Shared {
     /// False only if the machine knows that it does not lead. Spares a follower the lock of `state`.
     may_lead: AtomicBool,
     applied: watch::Sender<u64>,
+    /// The same entry with its term.
+    applied_id: watch::Sender<Option<LogId>>,
     /// The group stops: no snapshot is tried again.
     stopped: AtomicBool,
     /// What the last one took on the disk.
@@ -118,6 +120,7 @@ impl Applier {
             may_lead: AtomicBool::new(false),
             snapshot_bytes: AtomicU64::new(snapshot_bytes),
             parts,
+            applied_id: watch::channel(state.applied).0,
             state: Mutex::new(state),
             applied: watch::channel(applied).0,
             stopped: AtomicBool::new(false),
@@ -154,6 +157,13 @@ impl Applier {
     /// Index of the last entry applied here.
     pub(super) fn applied(&self) -> watch::Receiver<u64> {
         self.0.applied.subscribe()
+    }
+
+    /// Waits until the log's present end is applied, or an entry of a later leader that has replaced it.
+    pub(super) async fn await_replay(&self) {
+        let end = self.0.parts.log.lock().last();
+        let mut applied = self.0.applied_id.subscribe();
+        drop(applied.wait_for(|applied| *applied >= end).await);
     }
 
     /// Bytes of the group's last snapshot.
@@ -304,9 +314,9 @@ impl RaftStateMachine<TypeConfig> for Applier {
     {
         while let Some(item) = entries.next().await {
             let (entry, responder) = item?;
-            let index = entry.log_id.index;
+            let id = entry.log_id;
             let replies = catching_panic(|| self.apply_one(entry))??;
-            self.0.applied.send_replace(index);
+            self.0.note_applied(id);
             if let Some(responder) = responder {
                 responder.send(replies);
             }
@@ -342,7 +352,7 @@ impl RaftStateMachine<TypeConfig> for Applier {
                 shared.restore(preamble, &mut reader, &snapshot)?;
             }
             if let Some(last) = meta.last_log_id {
-                shared.applied.send_replace(last.index);
+                shared.note_applied(last);
             }
             Ok(())
         })
@@ -396,6 +406,11 @@ impl RaftSnapshotBuilder<TypeConfig> for Builder {
 }
 
 impl Shared {
+    fn note_applied(&self, id: LogId) {
+        self.applied.send_replace(id.index);
+        self.applied_id.send_replace(Some(id));
+    }
+
     fn advance_clock(&self, to_ms: i64) -> i64 {
         let mut clock = self.clock.lock();
         clock.advance(to_ms, now().into_std())

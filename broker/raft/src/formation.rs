@@ -109,8 +109,6 @@ pub(super) struct Formation {
     pub(super) store: Store,
     pub(super) goals: Goals,
     pub(super) part: watch::Sender<Part>,
-    /// See [`super::Group::has_log`].
-    pub(super) has_log: watch::Sender<bool>,
     pub(super) halt: Halt,
     pub(super) orders: Orders,
     /// The log is no evidence that the group is new, even if it is empty.
@@ -209,7 +207,6 @@ impl Formation {
 
     fn become_voter(&self) {
         self.part.send_replace(Part::Voter);
-        self.has_log.send_replace(true);
     }
 
     fn begins_anew(&self) -> bool {

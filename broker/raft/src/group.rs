@@ -175,11 +175,19 @@ impl Group {
         self.voters.clone()
     }
 
-    /// False while this broker may lack entries that it has acknowledged, as after the loss of its disk. It has no vote then.
+    /// False while this broker may lack entries that it has acknowledged, as after the loss of its disk.
+    /// After a start it is also false until the broker has applied its log again, which needs a leader.
     pub fn has_log(&self) -> watch::Receiver<bool> {
         match &self.replicated {
             Some(replicated) => replicated.has_log.clone(),
             None => watch::channel(true).1,
+        }
+    }
+
+    /// Waits until this broker has applied its log as it is now. A new leader decides nothing from its state before that.
+    pub async fn await_replay(&self) {
+        if let Some(replicated) = &self.replicated {
+            replicated.applier.await_replay().await;
         }
     }
 

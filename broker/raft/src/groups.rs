@@ -309,7 +309,7 @@ impl Groups {
         )
         .await
         .map_err(io::Error::other)?;
-        let (completed, has_log) = watch::channel(part == Part::Voter);
+        let (completed, has_log) = watch::channel(false);
         let (part, part_seen) = watch::channel(part);
         let incoming = Incoming::new(id, Arc::clone(&durable.shelf));
         let campaign = store.campaign().clone();
@@ -350,12 +350,18 @@ impl Groups {
             store,
             goals: durable.goals.clone(),
             part,
-            has_log: completed,
             halt: self.0.halt.clone(),
             orders: durable.orders.clone(),
             is_distrusted,
         };
         run(spawn(formation.run()));
+        let (mut own_part, replaying) = (part_seen.clone(), applier.clone());
+        run(spawn(async move {
+            if own_part.wait_for(|part| *part == Part::Voter).await.is_ok() {
+                replaying.await_replay().await;
+                completed.send_replace(true);
+            }
+        }));
         run(spawn(incoming.expire()));
         run(spawn(halt::watch(
             id,

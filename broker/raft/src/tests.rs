@@ -443,3 +443,39 @@ async fn a_damaged_member_reaches_a_voter_that_only_another_voter_knows() {
         mesh.close();
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_restarted_voter_has_its_log_only_when_it_has_applied_it_again() {
+    let dir = tempfile::tempdir().expect("directory");
+    let (brokers, id) = (three(dir.path()).await, GroupId(1));
+    for (_, _, group) in &brokers {
+        let mut applied = group.applied();
+        applied.wait_for(|index| *index > 0).await.expect("runs");
+        (group.has_log().wait_for(|has| *has).await).expect("runs");
+    }
+    let before = *brokers[0].2.applied().borrow();
+    for (_, groups, _) in &brokers {
+        groups.stop_group(id).await;
+    }
+    let members = Members {
+        voters: THREE.to_vec(),
+        preferred: THREE[0],
+        original: true,
+        joining: false,
+    };
+    let restart = |groups: &Groups| {
+        let (groups, members) = (groups.clone(), members.clone());
+        async move { groups.start_group(id, members, Lengths::default()).await }
+    };
+    let first = restart(&brokers[0].1).await.expect("starts");
+    let mut has_log = first.has_log();
+    assert!(!*has_log.borrow());
+    let _second = restart(&brokers[1].1).await.expect("starts");
+    let in_time = timeout(Duration::from_secs(60), has_log.wait_for(|has| *has)).await;
+    drop(in_time.expect("a leader is elected").expect("runs"));
+    assert!(*first.applied().borrow() >= before);
+    for (mesh, groups, _) in &brokers {
+        groups.close().await;
+        mesh.close();
+    }
+}
