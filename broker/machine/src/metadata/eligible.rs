@@ -74,7 +74,7 @@ impl Partition {
 /// An eligible replica that is active, which then is the whole ISR.
 pub(super) fn leader(image: &Image, partition: &mut Partition) -> Option<BrokerId> {
     let eligible = partition.replicas_of(|id| partition.elr.contains(&id));
-    let may_lead = |id: &BrokerId| image.is_active(*id) && partition.kept_by(*id).is_none();
+    let may_lead = |id: &BrokerId| partition::may_lead_at_once(image, partition, *id);
     let leader = eligible.into_iter().find(may_lead)?;
     partition.isr = vec![leader];
     Some(leader)

@@ -37,6 +37,7 @@
 //! Level 11 also has the names in the users files ([`super::security::FileUsers`]).
 //! From level 11 on, compaction also purges tombstones and markers while a replica is outside the ISR.
 //! Level 11 also lets an election do without a damaged log ([`super::longest::DAMAGE_LEVEL`]).
+//! From level 11 on, a fence or a registration does not withdraw the last ISR member of an offline partition again.
 //!
 //! A new cluster is at the newest level from its first broker on, as Kafka formats them.
 

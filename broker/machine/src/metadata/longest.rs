@@ -139,7 +139,7 @@ impl<'a> Present<'a> {
         self.logs.get(&id).filter(|_| self.image.is_active(id))
     }
 
-    /// A damaged log opens only under a leader. The election does without it if a readable log has kept as much.
+    /// A damaged log opens only under a leader. The election does without it if a readable replica has kept its synced part.
     fn is_dispensable(&self, id: BrokerId) -> bool {
         let mut restarted = self.partition.restarted.iter();
         self.report(id) == Some(&LogEnd::DAMAGED)

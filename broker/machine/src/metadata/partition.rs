@@ -10,11 +10,15 @@ use model::{BrokerId, Epoch, TopicId};
 
 use super::command::{Refusal, Reply};
 use super::eligible;
+use super::feature::Level;
 use super::image::{ConfigResource, Image, Partition, Topic};
 use super::reassignment;
 
 /// Config that lets a replica lead that is not in sync.
 pub(super) const UNCLEAN_KEY: &str = "unclean.leader.election.enable";
+
+/// From this level on, a second withdrawal of the last ISR member leaves the record of an offline partition as it is.
+pub(super) const SINGLE_WITHDRAWAL_LEVEL: Level = Level(11);
 
 /// A leader proposes another ISR.
 pub(super) fn alter(
@@ -109,8 +113,7 @@ impl Image {
         find(self, topic, number).is_ok_and(|partition| {
             partition.leader != Some(broker)
                 && partition.isr.contains(&broker)
-                && self.is_active(broker)
-                && partition.kept_by(broker).is_none()
+                && may_lead_at_once(self, partition, broker)
         })
     }
 }
@@ -174,6 +177,9 @@ pub(super) fn withdraw_together(image: &mut Image, ids: &[BrokerId]) {
         }
         let leader = choose_leader(image, topic, &mut changed);
         lead(&mut changed, leader);
+        if image.level >= SINGLE_WITHDRAWAL_LEVEL && changed == *partition {
+            continue;
+        }
         changed.partition_epoch += 1;
         replace(image, topic, number, changed);
     }
@@ -252,8 +258,13 @@ pub(super) fn elect_for_leaderless(image: &mut Image) {
 /// False only if [`choose_leader`] finds nobody for this offline partition. After a restart of all brokers, that holds
 /// for every partition whose logs the controller has to compare.
 fn may_get_leader(image: &Image, partition: &Partition) -> bool {
-    let may_lead = |id: &BrokerId| partition.kept_by(*id).is_none() && image.is_active(*id);
+    let may_lead = |id: &BrokerId| may_lead_at_once(image, partition, *id);
     !image.compares_logs() || partition.isr.iter().chain(&partition.elr).any(may_lead)
+}
+
+/// Whether a replica in the ISR, or an eligible one, may lead without a comparison of the logs.
+pub(super) fn may_lead_at_once(image: &Image, partition: &Partition, id: BrokerId) -> bool {
+    partition.kept_by(id).is_none() && image.is_active(id)
 }
 
 /// A partition as it begins.
@@ -302,9 +313,8 @@ pub(super) fn choose_leader(
 }
 
 fn in_sync_leader(image: &Image, partition: &Partition) -> Option<BrokerId> {
-    let eligible = |id: &BrokerId| {
-        partition.isr.contains(id) && image.is_active(*id) && partition.kept_by(*id).is_none()
-    };
+    let eligible =
+        |id: &BrokerId| partition.isr.contains(id) && may_lead_at_once(image, partition, *id);
     let present = partition.leader.filter(|id| eligible(id));
     present.or_else(|| partition.replicas.iter().copied().find(|id| eligible(id)))
 }

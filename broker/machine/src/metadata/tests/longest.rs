@@ -7,6 +7,7 @@ use super::super::command::{Command, Reply};
 use super::super::feature::Levels;
 use super::super::image::ConfigResource;
 use super::super::longest::{LogEnd, choose};
+use super::super::partition::SINGLE_WITHDRAWAL_LEVEL;
 use super::super::recovery::{IsrChange, LEVEL, Request};
 use super::super::restarted::{Kept, LastLife};
 use super::{Cluster, brokers, manual};
@@ -275,4 +276,19 @@ fn isr_changes_in_one_command_have_the_effect_of_one_command_for_each() {
     let agreed = together.cluster.partition(topic, 0);
     assert_eq!(agreed.isr, brokers(&[0, 2]));
     assert_eq!(agreed, apart.cluster.partition(topic, 0));
+}
+
+#[test]
+fn orderly_restart_of_all_changes_a_record_once_for_each_drain_and_registration() {
+    for (level, expected) in [(LEVEL, 8), (SINGLE_WITHDRAWAL_LEVEL, 6)] {
+        let mut scene = Scene::new(2);
+        scene.cluster.image.level = level;
+        (0..3).for_each(|id| scene.cluster.drain(id));
+        scene.fence(&[0, 1, 2]);
+        (0..3).for_each(|id| scene.restart(id, Kept::All));
+        let partition = scene.cluster.partition(scene.topic, 0);
+        assert_eq!(partition.partition_epoch, expected);
+        let logs = [(0, 10, ONE), (1, 10, ONE), (2, 10, ONE)];
+        assert_eq!(scene.elect(&logs, false), Some((1, true)));
+    }
 }
