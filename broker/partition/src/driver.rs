@@ -227,7 +227,10 @@ impl Driver {
                 partition,
                 from,
                 answer,
-            } => self.with(partition, |hosted| hosted.refill(from, answer, now_ms)),
+            } => self.with(partition, |hosted| {
+                hosted.refill(from, answer, now_ms);
+                hosted.resume_repair();
+            }),
             Job::Remove { partition } => self.remove(partition),
             Job::Append {
                 partition,
@@ -388,7 +391,7 @@ impl Driver {
             match opened {
                 Ok(mut hosted) => {
                     hosted.set_tier(self.tiers.get(&partition).copied());
-                    hosted.scrubbing.awaits_leader =
+                    hosted.scrubbing.awaits_source =
                         self.is_damaged(partition) && offline::needs_open_log(&membership);
                     self.offline.remove(&partition);
                     self.context.roster.set_failed(partition, false);
@@ -408,11 +411,8 @@ impl Driver {
         let unheard = self.unheard.clone();
         self.with(partition, |hosted| {
             hosted.lost(unheard, now_ms);
-            let can_repair = !offline::needs_open_log(&membership);
             hosted.assign(membership, settings, now_ms);
-            if can_repair && std::mem::take(&mut hosted.scrubbing.awaits_leader) {
-                hosted.begin_scrub();
-            }
+            hosted.resume_repair();
         });
         self.maintain_tier(partition, now_ms);
         self.has_assigned = true;

@@ -41,7 +41,7 @@ pub(super) struct Hosted {
     pub(super) news: News,
     /// The leader this follower fetches from.
     pub(super) following: Option<BrokerId>,
-    /// Of this leader's latest proposal, if that had to wait for a batch.
+    /// Withdraws this leader's latest proposal while that waits for a batch.
     pub(super) ticket: Option<Ticket>,
     pub(super) compacting: Compacting,
     pub(super) scrubbing: Scrubbing,

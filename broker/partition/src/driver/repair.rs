@@ -64,6 +64,7 @@ impl Driver {
         }
         if sources.is_empty() {
             // Readers do not report the damage again until the membership changes. A scrub still finds it.
+            hosted.scrubbing.awaits_source = true;
             return;
         }
         if hosted.scrubbing.asked.insert(hole.from) {
@@ -122,7 +123,7 @@ impl Driver {
         };
         let membership = hosted.local.machine().membership().clone();
         if needs_open_log(&membership) {
-            hosted.scrubbing.awaits_leader = true;
+            hosted.scrubbing.awaits_source = true;
             return;
         }
         let topic = hosted.topic.clone();
@@ -163,6 +164,18 @@ impl Driver {
 }
 
 impl Hosted {
+    /// Scrubs a log with known damage, once the partition has a leader and another replica to repair from.
+    pub(super) fn resume_repair(&mut self) {
+        let membership = self.local.machine().membership();
+        if self.scrubbing.awaits_source
+            && !needs_open_log(membership)
+            && !sources(membership.leader, &membership.in_sync, self.context.this).is_empty()
+        {
+            self.scrubbing.awaits_source = false;
+            self.begin_scrub();
+        }
+    }
+
     /// Who comes upon damage says so again.
     pub(super) fn look_again(&self) {
         self.shared.suspected.store(false, Ordering::Release);

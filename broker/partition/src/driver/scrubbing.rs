@@ -25,8 +25,8 @@ pub(super) struct Scrubbing {
     pub(super) asked: BTreeSet<Offset>,
     /// Where those begin that were spoken of.
     pub(super) told: BTreeSet<Offset>,
-    /// The log is damaged, and stays open for an election. A scrub finds the damage again when the partition has a leader.
-    pub(super) awaits_leader: bool,
+    /// The log is damaged, and no replica can repair it now. See [`Hosted::resume_repair`].
+    pub(super) awaits_source: bool,
 }
 
 impl Scrubbing {
@@ -64,7 +64,9 @@ impl Hosted {
 
     pub(super) fn begin_scrub(&mut self) {
         let stop = Arc::new(AtomicBool::new(false));
-        self.scrubbing.stop = Some(stop.clone());
+        if let Some(earlier) = self.scrubbing.stop.replace(stop.clone()) {
+            earlier.store(true, Ordering::Relaxed);
+        }
         self.context.scrubber.run(Pending {
             scrub: self.local.log().begin_scrub(),
             stop,

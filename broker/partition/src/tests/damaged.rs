@@ -31,6 +31,13 @@ async fn damaged_follower() -> (Cluster, TopicPartition, Handle, commitlog::Hole
 }
 
 fn assign(replica: &Handle, leader: Option<i32>, partition_epoch: i32) {
+    assign_with_isr(replica, leader, &[1], partition_epoch);
+}
+
+fn assign_with_isr(replica: &Handle, leader: Option<i32>, isr: &[i32], partition_epoch: i32) {
+    let (in_sync, eligible) = [BrokerId(1), BrokerId(2)]
+        .into_iter()
+        .partition(|id| isr.contains(&id.0));
     replica.0.mailbox.send(Job::Assign {
         partition: replica.0.partition,
         topic: "t".into(),
@@ -39,8 +46,8 @@ fn assign(replica: &Handle, leader: Option<i32>, partition_epoch: i32) {
             leader_epoch: model::Epoch(partition_epoch),
             partition_epoch,
             replicas: vec![BrokerId(1), BrokerId(2)],
-            in_sync: vec![BrokerId(1)],
-            eligible: vec![BrokerId(2)],
+            in_sync,
+            eligible,
         },
         settings: replica.0.settings.load_full(),
     });
@@ -71,9 +78,24 @@ async fn damaged_log_stays_open_for_the_election_and_is_repaired_after_it() {
     let report = log_end(&cluster.roster(2), partition, EPOCH, true);
     assert_eq!(report.map(|log| log.end), Some(2));
 
+    assign(&follower, Some(1), EPOCH + 1);
+    await_repair(&cluster, partition).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn damaged_leader_is_repaired_when_a_follower_joins_its_isr() {
+    let (cluster, partition, replica, hole) = damaged_follower().await;
+    assign_with_isr(&replica, Some(2), &[2], EPOCH);
+    let offset = hole.from;
+    replica.0.mailbox.send(Job::Suspected { partition, offset });
+    await_driver(&replica).await;
+    assign_with_isr(&replica, Some(2), &[1, 2], EPOCH + 1);
+    await_repair(&cluster, partition).await;
+}
+
+async fn await_repair(cluster: &Cluster, partition: TopicPartition) {
     let segment = |broker| std::fs::read(segment_of(cluster.directory(broker), partition)).unwrap();
     let mut changes = cluster.roster(2).changes();
-    assign(&follower, Some(1), EPOCH + 1);
     while segment(2) != segment(1) {
         let changed = tokio::time::timeout(Duration::from_secs(30), changes.changed());
         changed.await.unwrap().unwrap();
