@@ -13,7 +13,7 @@ Rows = dict[str, Figures]
 # Sides of the samples. Any other side is the peer that the goals refer to, and no row has two of those.
 OURS, OLDER, FLOOR, MOSQUITTO = "Millrace", "Millrace, older", "floor", "Mosquitto"
 # The sides with columns of their own, and their headings.
-FURTHER = {MOSQUITTO: MOSQUITTO, OLDER: "older"}
+EXTRA_COLUMNS = {MOSQUITTO: MOSQUITTO, OLDER: "older"}
 
 
 class Sample(NamedTuple):
@@ -34,8 +34,8 @@ def lines(samples: Iterable[Sample], with_ranges: bool = False) -> Iterator[str]
         if steal is not None:
             steals.setdefault((row, unit), []).append(steal)
     floors = {key: statistics.median(sides.pop(FLOOR)) for key, sides in values.items() if FLOOR in sides}
-    further = [side for side in FURTHER if any(side in sides for sides in values.values())]
-    headings = [heading for side in further for heading in (FURTHER[side], f"ratio to {FURTHER[side]}")]
+    further = [side for side in EXTRA_COLUMNS if any(side in sides for sides in values.values())]
+    headings = [heading for side in further for heading in (EXTRA_COLUMNS[side], f"ratio to {EXTRA_COLUMNS[side]}")]
     header = ["workload", "", "Millrace", "peer", "ratio", *headings, "goal", "floor", "samples", "steal %"]
     yield f"| {' | '.join(header)} |"
     yield "|---" * len(header) + "|"

@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterator, Sequence
 from typing import NamedTuple
 
 from goals import begins_with, judge
-from table import FLOOR, FURTHER, MOSQUITTO, OLDER, OURS, Sample, shown, summary
+from table import EXTRA_COLUMNS, FLOOR, MOSQUITTO, OLDER, OURS, Sample, shown, summary
 
 
 class Line(NamedTuple):
@@ -117,7 +117,7 @@ SPEED = ["drain-topic", "quiet-quorum", "mqtt-idle", "copies", "produce", "perf-
 def sides(samples: Sequence[Sample], line: Line) -> tuple[list[float], list[float]]:
     """Our samples, and those of the side that the line shows beside them."""
     found = [sample for sample in samples if sample.unit == line.unit and begins_with(sample.row, line.begins)]
-    others = [one.value for one in found if (one.side == line.beside if line.beside else one.side not in (OURS, FLOOR, *FURTHER))]
+    others = [one.value for one in found if (one.side == line.beside if line.beside else one.side not in (OURS, FLOOR, *EXTRA_COLUMNS))]
     return [one.value for one in found if one.side == OURS], others
 
 
