@@ -501,7 +501,7 @@ fn bytes_of(parts: &[Part]) -> usize {
     messages.map(|(_, message)| message.size()).sum()
 }
 
-/// With those that the filter keeps out.
+/// The records that were read, including the filtered ones.
 fn records_of(parts: &[Part]) -> usize {
     let records = |part: &Part| usize::try_from(part.to - part.from?).ok();
     parts.iter().filter_map(records).sum()

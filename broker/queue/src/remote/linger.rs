@@ -77,8 +77,8 @@ impl Linger {
         (waits && now < self.until).then(|| self.until - now)
     }
 
-    /// Whether a wait has paid that `held` an awaited request, and ended with a command of that size. It saves the later requests
-    /// at most the `round_trip` of a command.
+    /// Whether a wait was useful that ended with a command of that size. `held` is how long it delayed an awaited request.
+    /// It saves the later requests at most the `round_trip` of a command.
     pub(super) fn was_useful(
         self,
         count: usize,

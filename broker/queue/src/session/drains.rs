@@ -11,6 +11,7 @@ use std::sync::Arc;
 
 use broker_runtime::background;
 use broker_runtime::clock::now;
+use broker_runtime::idle::BoxedMap;
 use machine::metadata::image::{Queue, QueueKind};
 use machine::queue::{Config, Kind};
 use tokio::time::Instant;
@@ -28,8 +29,7 @@ const TIMEOUT_MS_MIN: u64 = 60_000;
 
 pub(super) struct Drains {
     caller: Caller,
-    /// Boxed, because a map takes the room of eleven values with its first.
-    consumers: BTreeMap<u32, Box<Drain>>,
+    consumers: BoxedMap<u32, Drain>,
     paused: BTreeMap<u32, Paused>,
 }
 
@@ -42,7 +42,7 @@ impl Drains {
     pub(super) fn new(caller: Caller) -> Self {
         Self {
             caller,
-            consumers: BTreeMap::new(),
+            consumers: BoxedMap::default(),
             paused: BTreeMap::new(),
         }
     }
@@ -64,9 +64,8 @@ impl Drains {
             if !self.consumers.contains_key(&consumer) {
                 self.forget_ended(shared);
             }
-            let drain = self.consumers.entry(consumer);
-            let drain =
-                drain.or_insert_with(|| Box::new(Drain::new(links, background::Kind::Drain)));
+            let new = || Drain::new(links, background::Kind::Drain);
+            let drain = self.consumers.get_or_insert_with(consumer, new);
             let bytes = deliveries.iter().map(|one| one.message.encoded().len());
             drain.add(deliveries.len(), bytes.sum());
         }

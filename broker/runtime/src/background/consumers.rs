@@ -1,6 +1,6 @@
 //! Decides the rate of consumers that are behind. Pure.
 //!
-//! A user waits for such a consumer, so it has no limit until live traffic suffers by much, and repeatedly.
+//! A user waits for such a consumer, so it has no limit until live writes repeatedly take much longer than usual.
 
 use std::time::Duration;
 

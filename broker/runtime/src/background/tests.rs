@@ -74,7 +74,7 @@ fn saturating(background_mib: u64) -> Option<u64> {
     Some(if background_mib > 100 { 20 } else { 2 })
 }
 
-/// Live traffic suffers by much above 100 MiB/s.
+/// Live writes are very slow above 100 MiB/s.
 fn stalling(background_mib: u64) -> Option<u64> {
     Some(if background_mib > 100 { 200 } else { 2 })
 }

@@ -38,6 +38,14 @@ impl<K: Ord, V> BoxedMap<K, V> {
         self.0.insert(key, Box::new(value));
     }
 
+    pub fn get_or_insert_with(&mut self, key: K, new: impl FnOnce() -> V) -> &mut V {
+        self.0.entry(key).or_insert_with(|| Box::new(new()))
+    }
+
+    pub fn retain(&mut self, mut keeps: impl FnMut(&K, &mut V) -> bool) {
+        self.0.retain(|key, value| keeps(key, value));
+    }
+
     pub fn remove(&mut self, key: &K) -> Option<V> {
         self.0.remove(key).map(|value| *value)
     }

@@ -39,13 +39,14 @@ impl Entry {
     }
 
     pub(super) fn is(&self, which: &Which) -> bool {
-        which.is(&self.connection)
-            || matches!(which, Which::Named(name) if self.has_given_name(name))
+        which.matches(&self.connection, self.given_name())
     }
 
-    fn has_given_name(&self, name: &str) -> bool {
-        self.client_properties.iter().any(|(key, value)| {
-            key == GIVEN_NAME && matches!(value, Value::String(given) if given == name)
-        })
+    fn given_name(&self) -> Option<&String> {
+        let mut properties = self.client_properties.iter();
+        match properties.find(|(key, _)| key == GIVEN_NAME)? {
+            (_, Value::String(name)) => Some(name),
+            _ => None,
+        }
     }
 }

@@ -36,12 +36,14 @@ impl Question {
 
 impl Which {
     pub fn is(&self, connection: &Connection) -> bool {
+        self.matches(connection, connection.client_given_name())
+    }
+
+    pub(super) fn matches(&self, connection: &Connection, given_name: Option<&String>) -> bool {
         match self {
             Self::All => true,
             Self::Named(name) => {
-                *name == connection.name
-                    || connection.client_given_name() == Some(name)
-                    || *name == connection.pid()
+                *name == connection.name || given_name == Some(name) || *name == connection.pid()
             }
             Self::OfUser(user) => *user == connection.user,
             Self::InVhost(vhost) => *vhost == connection.vhost,

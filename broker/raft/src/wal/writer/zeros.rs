@@ -63,7 +63,7 @@ impl Zeros {
 }
 
 impl Writer {
-    /// For a moment in which the last round is answered. The next round's sync includes the zeros.
+    /// The caller has answered its last round. The next round's sync includes the zeros.
     pub(super) fn write_zeros_ahead(&mut self) -> io::Result<()> {
         // On a file system that copies on write they take room.
         if *self.room.borrow() != Room::Ample {
