@@ -32,6 +32,17 @@ def started(keys):
         yield cluster
 
 
+@contextlib.contextmanager
+def frozen(cluster, *nodes):
+    for node in nodes:
+        cluster.brokers[node].process.send_signal(signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        for node in nodes:
+            cluster.brokers[node].process.send_signal(signal.SIGCONT)
+
+
 def other_than(*nodes):
     return min(set(NODES) - set(nodes))
 
@@ -291,16 +302,27 @@ class TestReplicated:
 
     def test_qos_2_outlives_a_frozen_coordinator_and_a_killed_broker(self, cluster):
         with traffic(cluster) as await_progress:
-            frozen = secured.leader(cluster, SESSIONS)
-            victim = other_than(frozen)
-            cluster.brokers[frozen].process.send_signal(signal.SIGSTOP)
-            try:
+            coordinator = secured.leader(cluster, SESSIONS)
+            victim = other_than(coordinator)
+            with frozen(cluster, coordinator):
                 cluster.kill(victim)
                 cluster.start(victim)
-                eventually(lambda: secured.leader(cluster, SESSIONS, victim) != frozen, START_DEADLINE_S)
-            finally:
-                cluster.brokers[frozen].process.send_signal(signal.SIGCONT)
+                eventually(lambda: secured.leader(cluster, SESSIONS, victim) != coordinator, START_DEADLINE_S)
             await_progress()
+
+    def test_a_former_connection_does_not_store_its_retained_message_again(self, cluster, topic, name):
+        node = other_than(secured.leader(cluster, RETAINED))
+        others = sorted(set(NODES) - {node})
+        former, log = secured.connect(cluster, node, name), cluster.brokers[node].log
+        logged = log.stat().st_size
+        with contextlib.ExitStack() as outage:
+            with frozen(cluster, *others):
+                former.send(packets.publish(5, topic, b"old", 1, 1, retain=True))
+                eventually(lambda: b"cannot catch up" in log.read_bytes()[logged:], START_DEADLINE_S)
+                outage.enter_context(frozen(cluster, node))
+            eventually(lambda: [secured.connect(cluster, others[0], name).publish(topic, b"new", retain=True)], START_DEADLINE_S)
+        former.ending()
+        assert secured.connect(cluster, others[0], fresh("c")).subscribe(topic).message().payload == b"new"
 
     def test_a_rolling_restart_loses_nothing_and_sends_no_delayed_will(self, cluster, name):
         secured.resume(cluster, 0, name).subscribe("wills/+").disconnect()

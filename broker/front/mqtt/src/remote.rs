@@ -1,5 +1,7 @@
 //! Commands for a coordinator on any broker, and this broker's answers to the others.
 
+use std::convert::Infallible;
+use std::future::ready;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -66,9 +68,31 @@ pub(crate) async fn ask<M>(
 where
     M: Machine<Command: Clone + Sync, Reply: DeserializeOwned>,
 {
+    let check = || ready(Ok::<_, Infallible>(()));
+    let Ok(reply) = ask_checking(runtime, mesh, key, command, question, check).await;
+    reply
+}
+
+/// As [`ask`]. `check` precedes each attempt that has a coordinator, and its error ends the attempts.
+pub(crate) async fn ask_checking<M, E, C>(
+    runtime: &Runtime<M>,
+    mesh: &Mesh,
+    key: &Arc<str>,
+    command: M::Command,
+    question: impl Fn(M::Command) -> Question,
+    check: impl Fn() -> C,
+) -> Result<M::Reply, E>
+where
+    M: Machine<Command: Clone + Sync, Reply: DeserializeOwned>,
+    C: Future<Output = Result<(), E>>,
+{
     let mut pause = RETRY_INTERVAL_MIN;
     loop {
-        let reply = match runtime.find(key).await {
+        let found = runtime.find(key).await;
+        if found.is_ok() {
+            check().await?;
+        }
+        let reply = match found {
             Ok(coordinator) if coordinator == mesh.this_broker() => {
                 runtime.submit(key, command.clone()).await.ok()
             }
@@ -88,7 +112,7 @@ where
             Err(_) => None,
         };
         if let Some(reply) = reply {
-            return reply;
+            return Ok(reply);
         }
         sleep(pause).await;
         pause = (pause * 2).min(RETRY_INTERVAL_MAX);

@@ -10,6 +10,8 @@ mod index;
 mod record;
 
 use std::collections::BTreeSet;
+use std::convert::Infallible;
+use std::future::ready;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -140,6 +142,18 @@ impl Retained {
         scope: &Arc<str>,
         messages: impl IntoIterator<Item = &'a Message>,
     ) -> Vec<Option<Full>> {
+        let check = || ready(Ok::<_, Infallible>(()));
+        let Ok(refusals) = self.write_checking(scope, messages, check).await;
+        refusals
+    }
+
+    /// As [`Self::write`], with the `check` of [`remote::ask_checking`].
+    pub(crate) async fn write_checking<'a, E, C: Future<Output = Result<(), E>>>(
+        &self,
+        scope: &Arc<str>,
+        messages: impl IntoIterator<Item = &'a Message>,
+        check: impl Fn() -> C,
+    ) -> Result<Vec<Option<Full>>, E> {
         let write = |message: &Message| Write {
             topic: message.topic.clone(),
             value: record::value(message),
@@ -156,7 +170,7 @@ impl Retained {
             scope: scope.clone(),
             writes,
         };
-        remote::ask(&self.runtime, &self.mesh, scope, writes, question).await
+        remote::ask_checking(&self.runtime, &self.mesh, scope, writes, question, check).await
     }
 
     /// Answers another broker. `None` if this one is not the coordinator.

@@ -1,5 +1,7 @@
 //! A client's PUBLISH, on its way to the queues and back as an acknowledgement.
 
+use std::sync::atomic::{AtomicBool, Ordering};
+
 use broker_queue::Confirm;
 use broker_runtime::clock::wall_ms;
 use broker_vhost::publish::Routed;
@@ -18,6 +20,8 @@ pub(super) struct Deferred {
     message: Message,
     /// `None` at QoS 0.
     number: Option<u64>,
+    /// Of the first in the list: a coordinator may have stored the retained ones.
+    was_sent: AtomicBool,
 }
 
 impl Connection {
@@ -62,7 +66,11 @@ impl Connection {
         match routed {
             Err(violation) => return self.refuse(number, violation),
             Ok(_) if message.retain || !self.deferred.is_empty() => {
-                self.deferred.push_back(Deferred { message, number })
+                self.deferred.push_back(Deferred {
+                    message,
+                    number,
+                    was_sent: AtomicBool::new(false),
+                })
             }
             Ok(routed) => self.send(routed, number),
         }
@@ -82,15 +90,19 @@ impl Connection {
             .filter(|message| message.retain)
             .collect();
         let scope = sessions::split(&self.key).0.into();
-        let writing = self.mqtt.retained.write(&scope, retained);
+        let check = || self.check_attempt();
+        let writing = self.mqtt.retained.write_checking(&scope, retained, check);
         let mut refusals = timeout(self.client.front.config.operation_timeout, writing)
-            .await?
+            .await??
             .into_iter();
         // A subscriber that has missed the write was bound before now.
         self.received_at = Instant::now();
         self.await_lease().await;
         let mut outcome = Ok(());
-        for Deferred { message, number } in std::mem::take(&mut self.deferred) {
+        for Deferred {
+            message, number, ..
+        } in std::mem::take(&mut self.deferred)
+        {
             let routed = match message.retain.then(|| refusals.next()).flatten().flatten() {
                 Some(full) => Err(Violation::new(Reason::QUOTA_EXCEEDED, full.to_string())),
                 None => self.route(&message),
@@ -108,6 +120,15 @@ impl Connection {
             }
         }
         outcome
+    }
+
+    /// Only the owner of the session repeats a write. The client's next connection may have replaced the message.
+    async fn check_attempt(&self) -> Result<(), End> {
+        let first = self.deferred.front();
+        if first.is_some_and(|first| first.was_sent.swap(true, Ordering::Relaxed)) {
+            self.save(None, None).await?;
+        }
+        Ok(())
     }
 
     fn route(&mut self, message: &Message) -> Result<Routed, Violation> {
