@@ -17,6 +17,7 @@ use parking_lot::Mutex;
 use super::*;
 use crate::links::Links;
 use crate::parked::{ParkedError, Resolved};
+use crate::quorum::command::Command;
 use crate::remote::Remote;
 use crate::remote::frame::Proposed;
 use crate::testing::queue_of;
@@ -44,7 +45,11 @@ impl Wire for Member {
         request: Bytes,
     ) -> BoxFuture<'static, Result<Bytes, peer::Error>> {
         let answer = match Frame::decode(request) {
-            Ok(Frame::Shard(..)) => self.0.lock().pop_front().unwrap().encode(),
+            Ok(Frame::Shard(_, command)) => match Command::decode(command).unwrap() {
+                // The link's greeting.
+                Command::Batch(..) => applied(&[0]).encode(),
+                _ => self.0.lock().pop_front().unwrap().encode(),
+            },
             _ => Bytes::new(),
         };
         std::future::ready(Ok(answer)).boxed()
