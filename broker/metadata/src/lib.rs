@@ -232,6 +232,10 @@ impl Handle {
             has_log: group.has_log(),
         };
         tokio::spawn(lease::keep(voters_seen, images, renewed));
+        let configured = Arc::new(neighbours::Configured {
+            voters: voters.to_vec(),
+            listed: config.brokers.clone(),
+        });
         let handle = Self(Arc::new(Inner {
             validator: std::sync::OnceLock::new(),
             barrier: groups.barrier().clone(),
@@ -260,16 +264,17 @@ impl Handle {
         mesh.serve(Service::Metadata, Arc::new(forwarded));
         mesh.serve(Service::Quorum, Arc::new(quorum.clone()));
         mesh.serve(Service::Applied, applied);
-        lives::serve(&handle, &group, &mesh);
+        let fencer = lives::Fencer {
+            metadata: handle.clone(),
+            group: group.clone(),
+            mesh: mesh.clone(),
+            configured: configured.clone(),
+        };
+        lives::serve(fencer.clone(), &mesh);
         tokio::spawn(quorum.watch());
         tokio::spawn(elections::supervise(handle.clone(), mesh.clone()));
         tokio::spawn(shards::supervise(handle.clone(), groups.clone()));
-        tokio::spawn(neighbours::follow(
-            handle.watch(),
-            voters.to_vec(),
-            config.brokers.clone(),
-            mesh.clone(),
-        ));
+        tokio::spawn(neighbours::follow(handle.watch(), configured, mesh.clone()));
         tokio::spawn(growth::supervise(
             handle.clone(),
             group.clone(),
@@ -280,6 +285,7 @@ impl Handle {
             handle.clone(),
             group,
             mesh.clone(),
+            fencer,
             config,
         ));
         Ok(handle)

@@ -11,7 +11,7 @@ use broker_peer::{Alive, Mesh};
 use broker_raft::{Group, Status};
 use machine::metadata::command::{Command, Reply};
 use machine::metadata::feature::Levels;
-use machine::metadata::image::{Broker, Image};
+use machine::metadata::image::Image;
 use model::BrokerId;
 use tokio::time::{Instant, timeout_at};
 use uuid::Uuid;
@@ -43,7 +43,13 @@ pub(super) enum Step {
 }
 
 /// Works for as long as the group runs; idle while another broker leads.
-pub(super) async fn supervise(metadata: Handle, group: Group, mesh: Mesh, config: Config) {
+pub(super) async fn supervise(
+    metadata: Handle,
+    group: Group,
+    mesh: Mesh,
+    fencer: lives::Fencer,
+    config: Config,
+) {
     let mut alive = mesh.alive();
     let mut leader = group.leader();
     let mut image = metadata.watch();
@@ -52,6 +58,13 @@ pub(super) async fn supervise(metadata: Handle, group: Group, mesh: Mesh, config
     let mut rebalance_at = None;
     loop {
         let leading = *leader.borrow_and_update() == Some(metadata.this_broker());
+        if leading {
+            // An image that is not replayed yet may lack a learner's registration.
+            group.await_replay().await;
+            if leader.has_changed().unwrap_or(false) {
+                continue;
+            }
+        }
         let known = image.borrow_and_update().clone();
         let heard = alive.borrow_and_update().clone();
         // Nothing can be decided without a majority, and somebody else may lead by now.
@@ -73,11 +86,7 @@ pub(super) async fn supervise(metadata: Handle, group: Group, mesh: Mesh, config
             _ => None,
         });
         let suspects: Vec<_> = suspects.collect();
-        if !suspects.is_empty()
-            && lives::fence_ended(&metadata, &group, &mesh, &suspects)
-                .await
-                .is_err()
-        {
+        if !suspects.is_empty() && fencer.fence_ended().await.is_err() {
             tracing::warn!(
                 ?suspects,
                 "not fenced: this broker does not lead a quorum any more"
@@ -133,11 +142,6 @@ pub(super) fn decide(
     if image.begins_at(Levels::BUILD.max) {
         steps.push(Step::BeginAt(Levels::BUILD.max, image.registrations()));
     }
-    // Another data directory answers under its id: the registered one is gone, and the other cannot
-    // register before that is said.
-    let is_same = |broker: &Broker| {
-        incarnation(broker.id).is_none_or(|answering| answering == broker.incarnation)
-    };
     for broker in image.brokers.values() {
         if broker.id == this {
             continue;
@@ -146,7 +150,7 @@ pub(super) fn decide(
             members.voters.contains(&broker.id) || members.learners.contains(&broker.id);
         if !is_member {
             steps.push(Step::Follow(broker.id));
-        } else if !broker.fenced && (!alive.is_alive(broker.id) || !is_same(broker)) {
+        } else if !broker.fenced && lives::is_gone(broker, alive, incarnation(broker.id)) {
             steps.push(Step::Fence(broker.id, broker.epoch));
         }
     }

@@ -4,19 +4,22 @@
 //! outdated, and the partition would wait for the last. So the controller also fences the brokers that have restarted and not
 //! registered yet, and a broker registers only after that.
 
-use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use broker_peer::{Encode, Json, Mesh, Question, Service};
+use broker_peer::{Alive, Encode, Json, Mesh, Question, Service};
 use broker_raft::Group;
 use machine::metadata::command::Command;
+use machine::metadata::image::Broker;
 use machine::metadata::recovery::Request;
 use model::BrokerId;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
+use uuid::Uuid;
 
+use super::neighbours::{self, Configured};
 use super::{Handle, Keeper, OFFER_AGAIN, SUBMIT_TIMEOUT, Unavailable};
 
 /// A broker that takes longer to answer is left to the failure detector.
@@ -43,19 +46,18 @@ impl Question for Ask {
     type Codec = Json;
 }
 
-pub(super) fn serve(metadata: &Handle, group: &Group, mesh: &Mesh) {
-    let (metadata, group, asking) = (metadata.clone(), group.clone(), mesh.clone());
+pub(super) fn serve(fencer: Fencer, mesh: &Mesh) {
     mesh.serve_questions(move |question| {
-        let (metadata, group, mesh) = (metadata.clone(), group.clone(), asking.clone());
+        let fencer = fencer.clone();
         async move {
+            let metadata = &fencer.metadata;
             let answer = match (question, &metadata.0.keeper) {
                 (Ask::IsUnregistered, Keeper::Group { life, .. }) => {
                     !life.has_asked.load(Ordering::SeqCst)
                 }
                 (Ask::IsUnregistered, Keeper::Memory(_)) => false,
                 (Ask::FenceEnded, _) => {
-                    !metadata.lacks_recovery()
-                        && fence_ended(&metadata, &group, &mesh, &[]).await.is_ok()
+                    !metadata.lacks_recovery() && fencer.fence_ended().await.is_ok()
                 }
             };
             Some(Json::encode(&answer))
@@ -63,50 +65,59 @@ pub(super) fn serve(metadata: &Handle, group: &Group, mesh: &Mesh) {
     });
 }
 
-/// Fences the `suspects`, and from level 10 on with them every other broker whose life has ended.
-pub(super) async fn fence_ended(
-    metadata: &Handle,
-    group: &Group,
-    mesh: &Mesh,
-    suspects: &[(BrokerId, i64)],
-) -> Result<(), Unavailable> {
-    let this = mesh.this_broker();
-    if metadata.controller() != Some(this) {
-        return Err(Unavailable);
-    }
-    // A new controller may still be replaying its log.
-    if timeout(SUBMIT_TIMEOUT, group.await_replay()).await.is_err() {
-        return Err(Unavailable);
-    }
-    let image = metadata.image();
-    if !image.fences_together() {
-        for &(id, epoch) in suspects {
-            tracing::info!(broker = %id, epoch, "broker is gone: fenced");
-            metadata
-                .submit_as_leader(Command::FenceBroker { id, epoch })
-                .await?;
+/// Whether `broker` is silent, or another data directory is `answering` under its id. That directory can register only
+/// after the fence.
+pub(super) fn is_gone(broker: &Broker, alive: &Alive, answering: Option<Uuid>) -> bool {
+    !alive.is_alive(broker.id) || answering.is_some_and(|other| other != broker.incarnation)
+}
+
+#[derive(Clone)]
+pub(super) struct Fencer {
+    pub(super) metadata: Handle,
+    pub(super) group: Group,
+    pub(super) mesh: Mesh,
+    pub(super) configured: Arc<Configured>,
+}
+
+impl Fencer {
+    /// Fences the brokers that are gone, and from level 10 on with them every other broker whose life has ended.
+    pub(super) async fn fence_ended(&self) -> Result<(), Unavailable> {
+        let (metadata, mesh, this) = (&self.metadata, &self.mesh, self.mesh.this_broker());
+        if metadata.controller() != Some(this) {
+            return Err(Unavailable);
         }
-        return Ok(());
+        // A new controller may still be replaying its log.
+        let replayed = timeout(SUBMIT_TIMEOUT, self.group.await_replay()).await;
+        replayed.map_err(|_| Unavailable)?;
+        let image = metadata.image();
+        neighbours::await_attempts(&image, &self.configured, mesh).await;
+        // A silent broker is not asked. If it returns meanwhile, it has still been silent.
+        let before = mesh.alive().borrow().clone();
+        let unregistered: Vec<(BrokerId, bool)> = match image.fences_together() {
+            true => mesh.ask_all(&Ask::IsUnregistered, ANSWER_TIMEOUT).await,
+            false => Vec::new(),
+        };
+        let after = mesh.alive().borrow().clone();
+        let ended = image.brokers.values().filter(|broker| {
+            let was_gone = |alive| is_gone(broker, alive, mesh.incarnation(broker.id));
+            !broker.fenced
+                && (broker.id != this && (was_gone(&before) || was_gone(&after))
+                    || unregistered.contains(&(broker.id, true)))
+        });
+        let lives: Vec<_> = ended.map(|broker| (broker.id, broker.epoch)).collect();
+        for (id, epoch) in &lives {
+            tracing::info!(broker = %id, epoch, "broker is gone: fenced");
+        }
+        if image.fences_together() && !lives.is_empty() {
+            let fence = Command::Recovery(Request::Fence { lives });
+            return metadata.submit_as_leader(fence).await.map(drop);
+        }
+        for (id, epoch) in lives {
+            let fence = Command::FenceBroker { id, epoch };
+            metadata.submit_as_leader(fence).await?;
+        }
+        Ok(())
     }
-    let unregistered: Vec<(BrokerId, bool)> =
-        mesh.ask_all(&Ask::IsUnregistered, ANSWER_TIMEOUT).await;
-    let alive = mesh.alive().borrow().clone();
-    let ended = image.brokers.values().filter(|broker| {
-        let is_silent = broker.id != this && !alive.is_alive(broker.id);
-        !broker.fenced
-            && (is_silent
-                || unregistered.contains(&(broker.id, true))
-                || suspects.contains(&(broker.id, broker.epoch)))
-    });
-    let lives: Vec<_> = ended.map(|broker| (broker.id, broker.epoch)).collect();
-    if lives.is_empty() {
-        return Ok(());
-    }
-    for (id, epoch) in &lives {
-        tracing::info!(broker = %id, epoch, "broker is gone: fenced");
-    }
-    let fence = Command::Recovery(Request::Fence { lives });
-    metadata.submit_as_leader(fence).await.map(drop)
 }
 
 impl Handle {

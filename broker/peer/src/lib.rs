@@ -446,9 +446,20 @@ impl Mesh {
         let attempts: Vec<_> = peers.values().map(|peer| peer.link.attempted()).collect();
         Box::pin(async move {
             for mut attempted in attempts {
-                let _removed = attempted.wait_for(|attempted| *attempted).await;
+                let _removed = attempted.wait_for(Option::is_some).await;
             }
         })
+    }
+
+    /// Waits until `broker` is a peer and has been connected or tried at `address`. Until then, its silence in
+    /// [`Mesh::alive`] proves nothing.
+    pub async fn await_attempt(&self, broker: BrokerId, address: &Address) {
+        let mut alive = self.alive();
+        let is_peer = |alive: &Alive| alive.peers.contains_key(&broker);
+        drop(alive.wait_for(is_peer).await);
+        if let Ok(mut attempted) = self.link(broker).map(|link| link.attempted()) {
+            drop(attempted.wait_for(|at| at.as_ref() == Some(address)).await);
+        }
     }
 
     /// The data directory of the process that answered last for `broker`; `None` before one did.

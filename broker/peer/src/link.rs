@@ -41,8 +41,8 @@ pub(super) struct Link {
     /// The number of the latest loss after which the peer's host refused a connection.
     refused_after: watch::Sender<u64>,
     next_correlation: AtomicU64,
-    /// See [`super::Mesh::await_attempts`].
-    attempted: watch::Sender<bool>,
+    /// The address of the last attempt to connect that has ended.
+    attempted: watch::Sender<Option<Address>>,
 }
 
 /// Who waits for the reply to which correlation id; `None` when the connection has ended, so that
@@ -69,7 +69,7 @@ impl Link {
             last_loss: Mutex::new(None),
             refused_after: watch::Sender::new(0),
             next_correlation: AtomicU64::new(1),
-            attempted: watch::Sender::new(false),
+            attempted: watch::Sender::new(None),
         }
     }
 
@@ -116,7 +116,7 @@ impl Link {
         self.knocked.notify_one();
     }
 
-    pub(super) fn attempted(&self) -> watch::Receiver<bool> {
+    pub(super) fn attempted(&self) -> watch::Receiver<Option<Address>> {
         self.attempted.subscribe()
     }
 
@@ -192,7 +192,7 @@ impl Link {
                         connection: &connection,
                     };
                     report(true);
-                    self.attempted.send_replace(true);
+                    self.note_attempt(&locator);
                     let moved = async {
                         // An address that no longer changes must not end the connection.
                         if address.changed().await.is_err() {
@@ -253,7 +253,7 @@ impl Link {
             biased;
             connected = connect => {
                 let connected = connected.map_err(io::Error::from).and_then(|connected| connected);
-                connected.inspect_err(|_| self.attempted.send_modify(|tried| *tried = true))?.0
+                connected.inspect_err(|_| self.note_attempt(locator))?.0
             }
             () = locator.search() => return Err(io::Error::other("a newer address is known")),
         };
@@ -262,10 +262,14 @@ impl Link {
             Ok(_) => locator.succeeded(remote),
             Err(_) => {
                 locator.failed(remote);
-                self.attempted.send_replace(true);
+                self.note_attempt(locator);
             }
         }
         greeted
+    }
+
+    fn note_attempt(&self, locator: &Locator) {
+        self.attempted.send_replace(Some(locator.address().clone()));
     }
 
     async fn greet(

@@ -83,6 +83,10 @@ impl Locator {
         }
     }
 
+    pub(super) fn address(&self) -> &Address {
+        &self.address
+    }
+
     /// Forgets everything if the peer is configured with another address.
     pub(super) fn follow(&mut self, address: &Address) {
         if self.address != *address {

@@ -65,6 +65,18 @@ pub(crate) async fn mesh_with(
     (Mesh::start(identity, config, vec![listener]), address)
 }
 
+#[tokio::test]
+async fn an_attempt_counts_only_at_the_present_address() {
+    let ((a, own_address), (_b, address)) = (mesh(A, "c").await, mesh(B, "c").await);
+    assert!(a.await_attempt(B, &address).now_or_never().is_none());
+    for (address, answers) in [(own_address, false), (address, true)] {
+        a.set_peers(BTreeMap::from([(B, address.clone())]));
+        let attempted = timeout(LONG, a.await_attempt(B, &address)).await;
+        attempted.expect("in time");
+        assert_eq!(a.alive().borrow().is_alive(B), answers);
+    }
+}
+
 pub(crate) async fn await_alive(mesh: &Mesh, peer: BrokerId, expected: bool) {
     let mut alive = mesh.alive();
     timeout(LONG, alive.wait_for(|a| a.is_alive(peer) == expected))

@@ -193,3 +193,26 @@ async fn a_broker_that_is_back_leads_its_partitions_again_without_being_asked() 
     cluster.start_broker(2).await;
     cluster.sees(0, led_by(2)).await;
 }
+
+#[tokio::test]
+async fn a_crashed_controller_does_not_fence_a_broker_that_its_snapshot_lacks() {
+    let data = tempfile::tempdir().unwrap();
+    let mut cluster = Cluster::stopped(data, 2, &["millrace.quorum.size=1"]);
+    cluster.configure_voters(&[0]);
+    cluster.start_process(0);
+    cluster.start_broker(1).await;
+    cluster.all_in().await;
+    create(&cluster, 1, "t", &[1]).await;
+    let epoch = |image: &Image| image.topics[&image.topic_names["t"]].partitions[0].leader_epoch;
+    let before = cluster.metadata(1).image();
+    let controller = ids(&[0])[0];
+
+    cluster.kill_broker(0);
+    cluster.start_process(0);
+    let is_back = |image: &Image| {
+        image.is_active(controller)
+            && image.brokers[&controller].epoch > before.brokers[&controller].epoch
+    };
+    let after = cluster.sees(1, is_back).await;
+    assert_eq!(epoch(&after), epoch(&before));
+}
