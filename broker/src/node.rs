@@ -181,7 +181,7 @@ impl Node {
 
         let security = peer::Security::new(
             listeners.peer_tls().cloned(),
-            config.security.requires_peer_tls,
+            peer_tls::is_required_at_start(config.security.requires_peer_tls, data_dir.path()),
         );
         let peer_sockets = sockets.take(Listener::Peer, &listeners).into_iter();
         let mesh = Mesh::start(
@@ -228,12 +228,9 @@ impl Node {
 
         metrics::register(&telemetry, &metadata);
         reconfigure::configure_background(metadata.background(), &config);
-        if listeners.peer_tls().is_some() && !security.requires_tls() {
-            tokio::spawn(peer_tls::require_when_told(
-                security,
-                config.node_id,
-                metadata.watch(),
-            ));
+        if listeners.peer_tls().is_some() || peer_tls::was_required(data_dir.path()) {
+            let dir = data_dir.path().to_owned();
+            witnessing.spawn(peer_tls::follow(security, metadata.clone(), dir));
         }
 
         let (joined, registration) = watch::channel(None);

@@ -6,6 +6,7 @@ mod groups;
 mod http_routes;
 mod identity;
 mod open_listeners;
+mod peer_tls;
 mod registry;
 mod revocation;
 
