@@ -277,10 +277,13 @@ impl<M: Machine> Runtime<M> {
     /// # Errors
     /// [`Unavailable::NotAvailable`] while the topic does not exist or the partition has no leader.
     pub fn coordinator(&self, key: &str) -> Result<BrokerId, Unavailable> {
-        let image = self.0.metadata.image();
-        let topic = Self::topic(&image).ok_or(Unavailable::NotAvailable)?;
-        let partition = partition_of(key, topic.partitions.len());
-        topic::leader(topic, partition).ok_or(Unavailable::NotAvailable)
+        Self::coordinator_in(&self.0.metadata.image(), key).ok_or(Unavailable::NotAvailable)
+    }
+
+    /// The coordinator of `key` that `image` names.
+    pub fn coordinator_in(image: &Image, key: &str) -> Option<BrokerId> {
+        let topic = Self::topic(image)?;
+        topic::leader(topic, partition_of(key, topic.partitions.len()))
     }
 
     /// # Errors

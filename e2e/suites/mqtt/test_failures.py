@@ -324,6 +324,16 @@ class TestReplicated:
         former.ending()
         assert secured.connect(cluster, others[0], fresh("c")).subscribe(topic).message().payload == b"new"
 
+    def test_a_late_retained_message_does_not_replace_that_of_the_next_connection(self, cluster, topic, name):
+        node = other_than(secured.leader(cluster, RETAINED))
+        former = secured.connect(cluster, node, name)
+        former.publish(topic, b"first", retain=True)
+        with frozen(cluster, node):
+            former.send(packets.publish(5, topic, b"old", retain=True))
+            eventually(lambda: [secured.connect(cluster, other_than(node), name).publish(topic, b"new", retain=True)], START_DEADLINE_S)
+        former.ending()
+        assert secured.connect(cluster, other_than(node), fresh("c")).subscribe(topic).message().payload == b"new"
+
     def test_a_rolling_restart_loses_nothing_and_sends_no_delayed_will(self, cluster, name):
         secured.resume(cluster, 0, name).subscribe("wills/+").disconnect()
         with traffic(cluster) as await_progress:

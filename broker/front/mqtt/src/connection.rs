@@ -46,13 +46,13 @@ use self::output::Output;
 use self::publishing::Deferred;
 use self::queues::QueueSession;
 use self::resending::Returned;
-use crate::Mqtt;
 use crate::fanout::{Inbox, Member, Reader};
 use crate::inbound::Inbound;
 use crate::outbound::Outbound;
 use crate::sessions::{Command, InFlight, Reply, Will};
 use crate::statistics::Traffic;
 use crate::subscriptions::{Subscription, Subscriptions};
+use crate::{Mqtt, retained};
 
 /// How long a connection keeps what it needs only to publish.
 const REST_AFTER: Duration = Duration::from_secs(5);
@@ -96,6 +96,7 @@ struct Connection {
     rests_at: Option<Instant>,
     inbound: Inbound,
     deferred: VecDeque<Deferred>,
+    last_retained: retained::LastWrite,
 
     subscriptions: Subscriptions,
     member: Option<Member>,

@@ -94,6 +94,7 @@ impl Mqtt {
             retained: retained.clone(),
             exchange: config.exchange.clone(),
             sent: metrics.wills_sent.clone(),
+            caught_up_at: Arc::default(),
         };
         let mqtt = Arc::new(Self {
             sessions: Sessions::start(&config, &front, (mesh.clone(), roster), wills.clone()),

@@ -1,7 +1,5 @@
 //! Commands for a coordinator on any broker, and this broker's answers to the others.
 
-use std::convert::Infallible;
-use std::future::ready;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -24,9 +22,14 @@ pub(crate) enum Question {
         key: Arc<str>,
         command: Box<sessions::Command>,
     },
+    /// A write below level 11.
     Retain {
         scope: Arc<str>,
         writes: Vec<retained::Write>,
+    },
+    Retained {
+        scope: Arc<str>,
+        command: retained::Command,
     },
     /// Closes connections of the broker that is asked. Answered when they have ended.
     Evict { connections: Vec<u64> },
@@ -47,7 +50,14 @@ pub(crate) fn serve(mesh: &Mesh, mqtt: Weak<Mqtt>) {
                     Json::encode(&mqtt.sessions.answer(&key, *command).await?)
                 }
                 Question::Retain { scope, writes } => {
-                    Json::encode(&mqtt.retained.answer(&scope, writes).await?)
+                    let command = retained::Command::Write {
+                        token: None,
+                        writes,
+                    };
+                    Json::encode(&mqtt.retained.answer(&scope, command).await?)
+                }
+                Question::Retained { scope, command } => {
+                    Json::encode(&mqtt.retained.answer(&scope, command).await?)
                 }
                 Question::Evict { connections } => {
                     Json::encode(&mqtt.sessions.evict(&connections).await)
@@ -68,53 +78,50 @@ pub(crate) async fn ask<M>(
 where
     M: Machine<Command: Clone + Sync, Reply: DeserializeOwned>,
 {
-    let check = || ready(Ok::<_, Infallible>(()));
-    let Ok(reply) = ask_checking(runtime, mesh, key, command, question, check).await;
-    reply
+    let mut backoff = Backoff::default();
+    loop {
+        if let Some(reply) = ask_once(runtime, mesh, key, command.clone(), &question).await {
+            return reply;
+        }
+        backoff.pause().await;
+    }
 }
 
-/// As [`ask`]. `check` precedes each attempt that has a coordinator, and its error ends the attempts.
-pub(crate) async fn ask_checking<M, E, C>(
+/// One attempt of [`ask`]. Without a reply, the command may still take effect.
+pub(crate) async fn ask_once<M>(
     runtime: &Runtime<M>,
     mesh: &Mesh,
     key: &Arc<str>,
     command: M::Command,
     question: impl Fn(M::Command) -> Question,
-    check: impl Fn() -> C,
-) -> Result<M::Reply, E>
+) -> Option<M::Reply>
 where
-    M: Machine<Command: Clone + Sync, Reply: DeserializeOwned>,
-    C: Future<Output = Result<(), E>>,
+    M: Machine<Reply: DeserializeOwned>,
 {
-    let mut pause = RETRY_INTERVAL_MIN;
-    loop {
-        let found = runtime.find(key).await;
-        if found.is_ok() {
-            check().await?;
+    let coordinator = runtime.find(key).await.ok()?;
+    if coordinator == mesh.this_broker() {
+        return runtime.submit(key, command).await.ok();
+    }
+    // A call to a broker that has frozen lasts longer than the election of the next coordinator.
+    let replaced = async {
+        while runtime.coordinator(key) == Ok(coordinator) {
+            sleep(RETRY_INTERVAL_MAX).await;
         }
-        let reply = match found {
-            Ok(coordinator) if coordinator == mesh.this_broker() => {
-                runtime.submit(key, command.clone()).await.ok()
-            }
-            Ok(coordinator) => {
-                // A call to a broker that has frozen lasts longer than the election of the next coordinator.
-                let replaced = async {
-                    while runtime.coordinator(key) == Ok(coordinator) {
-                        sleep(RETRY_INTERVAL_MAX).await;
-                    }
-                };
-                let question = question(command.clone());
-                tokio::select! {
-                    reply = mesh.ask(coordinator, &question) => reply.ok(),
-                    () = replaced => None,
-                }
-            }
-            Err(_) => None,
-        };
-        if let Some(reply) = reply {
-            return Ok(reply);
-        }
-        sleep(pause).await;
-        pause = (pause * 2).min(RETRY_INTERVAL_MAX);
+    };
+    let question = question(command);
+    tokio::select! {
+        reply = mesh.ask(coordinator, &question) => reply.ok(),
+        () = replaced => None,
+    }
+}
+
+/// The last pause between two attempts.
+#[derive(Default)]
+pub(crate) struct Backoff(Duration);
+
+impl Backoff {
+    pub(crate) async fn pause(&mut self) {
+        self.0 = (self.0 * 2).clamp(RETRY_INTERVAL_MIN, RETRY_INTERVAL_MAX);
+        sleep(self.0).await;
     }
 }

@@ -6,12 +6,11 @@
 //! Only the topic's leader writes to it. That makes the limits exact, and the tombstone of an expired message cannot hit a newer one.
 
 mod coordinator;
+mod fencing;
 mod index;
 mod record;
+mod writing;
 
-use std::collections::BTreeSet;
-use std::convert::Infallible;
-use std::future::ready;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -27,22 +26,20 @@ use model::{Offset, TopicPartition};
 use parking_lot::RwLock;
 use prometheus_client::metrics::gauge::Gauge;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
-use tokio::time::{Instant, timeout};
+use tokio::time::Instant;
 
-use self::coordinator::{Coordinator, Limits};
-pub(crate) use self::coordinator::{Full, Write};
+pub(crate) use self::coordinator::{Command, Write};
+use self::coordinator::{Coordinator, Limits, Reply};
 use self::index::Index;
 pub(crate) use self::index::{Found, Next, Search};
+pub(crate) use self::writing::LastWrite;
+use self::writing::Writes;
 use crate::Config;
 use crate::message::Message;
-use crate::remote::{self, Question};
 
 /// How often a broker without subscribers reads the topic, so that it sees each tombstone before compaction removes it.
 /// A broker that has missed one reads the whole topic again.
 const FOLLOW_INTERVAL: Duration = Duration::from_secs(5);
-
-/// How long a subscriber waits for the writes that this broker has under way.
-const WRITES_TIMEOUT: Duration = Duration::from_secs(2);
 
 const READ_BYTES_MAX: usize = 1 << 20;
 
@@ -75,22 +72,6 @@ struct Reading {
     unchecked_from: Option<Offset>,
     /// The index has every message that was committed before this time.
     complete_at: Option<Instant>,
-}
-
-/// This broker's writes, by number.
-#[derive(Default)]
-struct Writes {
-    last: u64,
-    under_way: BTreeSet<u64>,
-}
-
-struct UnderWay<'a>(&'a watch::Sender<Writes>, u64);
-
-impl Drop for UnderWay<'_> {
-    fn drop(&mut self) {
-        self.0
-            .send_if_modified(|writes| writes.under_way.remove(&self.1));
-    }
 }
 
 /// A value that counts among the loaded bytes.
@@ -134,62 +115,14 @@ impl Retained {
         })
     }
 
-    /// Stores messages. An empty payload deletes the retained message of its topic.
-    /// Returns when the ISR has the accepted messages, with a refusal for each of the others.
-    /// The caller sets the deadline.
-    pub(crate) async fn write<'a>(
-        &self,
-        scope: &Arc<str>,
-        messages: impl IntoIterator<Item = &'a Message>,
-    ) -> Vec<Option<Full>> {
-        let check = || ready(Ok::<_, Infallible>(()));
-        let Ok(refusals) = self.write_checking(scope, messages, check).await;
-        refusals
-    }
-
-    /// As [`Self::write`], with the `check` of [`remote::ask_checking`].
-    pub(crate) async fn write_checking<'a, E, C: Future<Output = Result<(), E>>>(
-        &self,
-        scope: &Arc<str>,
-        messages: impl IntoIterator<Item = &'a Message>,
-        check: impl Fn() -> C,
-    ) -> Result<Vec<Option<Full>>, E> {
-        let write = |message: &Message| Write {
-            topic: message.topic.clone(),
-            value: record::value(message),
-        };
-        let writes: Vec<Write> = messages.into_iter().map(write).collect();
-        let mut under_way = UnderWay(&self.writes, 0);
-        self.writes.send_if_modified(|writes| {
-            writes.last += 1;
-            under_way.1 = writes.last;
-            writes.under_way.insert(writes.last);
-            false
-        });
-        let question = |writes| Question::Retain {
-            scope: scope.clone(),
-            writes,
-        };
-        remote::ask_checking(&self.runtime, &self.mesh, scope, writes, question, check).await
-    }
-
     /// Answers another broker. `None` if this one is not the coordinator.
-    pub(crate) async fn answer(
-        &self,
-        scope: &Arc<str>,
-        writes: Vec<Write>,
-    ) -> Option<Vec<Option<Full>>> {
-        self.runtime.submit(scope, writes).await.ok()
+    pub(crate) async fn answer(&self, scope: &Arc<str>, command: Command) -> Option<Reply> {
+        self.runtime.submit(scope, command).await.ok()
     }
 
     /// Makes the index show every message that was acknowledged before the call. The caller sets the deadline.
     pub(crate) async fn await_complete(&self) {
-        // A publish with QoS 0 has no acknowledgement, and its client still expects the next subscriber to find it.
-        let mut writes = self.writes.subscribe();
-        let last = writes.borrow().last;
-        let written =
-            writes.wait_for(|writes| writes.under_way.first().is_none_or(|first| *first > last));
-        let _in_time = timeout(WRITES_TIMEOUT, written).await.is_ok();
+        self.await_writes().await;
         self.catch_up().await;
     }
 

@@ -1,5 +1,8 @@
 //! Retained messages come from this broker's index, as they do for a subscriber.
 
+use std::convert::Infallible;
+use std::future::ready;
+
 use api::admin::{
     ErrorBody, ErrorCode, Payload, RetainedMessage, RetainedPage, RetainedSearch, RetainedSummary,
 };
@@ -8,11 +11,12 @@ use base64::prelude::BASE64_STANDARD;
 use machine::metadata::MQTT_RETAINED_TOPIC as TOPIC;
 use mqtt_wire::Forwarded;
 use mqtt_wire::topic::{Filter, check_name};
+use uuid::Uuid;
 
 use super::{current_scope, cut_page, error, has_topic, in_time, invalid, page_rows};
 use crate::Mqtt;
 use crate::message::Message;
-use crate::retained::{Found, Next, Search};
+use crate::retained::{Found, LastWrite, Next, Search};
 
 pub(super) async fn list(
     mqtt: &Mqtt,
@@ -92,8 +96,14 @@ pub(super) async fn delete(mqtt: &Mqtt, vhost: &str, topic: &str) -> Result<(), 
         topic: topic.to_owned(),
         ..Message::default()
     };
-    // No limit refuses an empty payload.
-    let writing = Box::pin(mqtt.retained.write(&scope, [&empty]));
+    // Each deletion is a session of its own. No limit refuses an empty payload.
+    let session = Uuid::new_v4().to_string().into();
+    let confirm = || ready(Ok::<_, Infallible>(()));
+    let writing =
+        Box::pin(
+            mqtt.retained
+                .write((&scope, &session), LastWrite::None, [&empty], confirm),
+        );
     in_time(TOPIC, writing).await.map(drop)
 }
 

@@ -86,6 +86,14 @@ impl Connection {
             timeout(DEFERRED_TIMEOUT, Box::pin(self.release_deferred())).await,
             Ok(Ok(()))
         );
+        if !self.deferred.is_empty() {
+            let (client_id, messages) = (&self.client_id, self.deferred.len());
+            tracing::warn!(
+                ?client_id,
+                messages,
+                "unacknowledged MQTT messages are dropped: a retained one could not be stored before the connection ended"
+            );
+        }
         let _in_time = timeout(STEP_TIMEOUT, Box::pin(self.finish_publishes()))
             .await
             .is_ok();

@@ -128,6 +128,7 @@ pub(super) async fn open(
         rests_at: None,
         inbound: Inbound::default(),
         deferred: VecDeque::new(),
+        last_retained: crate::retained::LastWrite::None,
         subscriptions: Subscriptions::new(&client_id, false, Vec::new()),
         member: None,
         replays: VecDeque::new(),

@@ -1,7 +1,5 @@
 //! A client's PUBLISH, on its way to the queues and back as an acknowledgement.
 
-use std::sync::atomic::{AtomicBool, Ordering};
-
 use broker_queue::Confirm;
 use broker_runtime::clock::wall_ms;
 use broker_vhost::publish::Routed;
@@ -13,6 +11,7 @@ use super::end::violation;
 use super::{Connection, End, REST_AFTER};
 use crate::config::RETAINED_PAYLOAD_BYTES_MAX;
 use crate::message::Message;
+use crate::retained::LastWrite;
 use crate::sessions;
 
 /// A publish that is retained before it is routed, or that waits behind a retained one.
@@ -20,8 +19,6 @@ pub(super) struct Deferred {
     message: Message,
     /// `None` at QoS 0.
     number: Option<u64>,
-    /// Of the first in the list: a coordinator may have stored the retained ones.
-    was_sent: AtomicBool,
 }
 
 impl Connection {
@@ -66,11 +63,7 @@ impl Connection {
         match routed {
             Err(violation) => return self.refuse(number, violation),
             Ok(_) if message.retain || !self.deferred.is_empty() => {
-                self.deferred.push_back(Deferred {
-                    message,
-                    number,
-                    was_sent: AtomicBool::new(false),
-                })
+                self.deferred.push_back(Deferred { message, number })
             }
             Ok(routed) => self.send(routed, number),
         }
@@ -83,6 +76,8 @@ impl Connection {
             return Ok(());
         }
         self.flush();
+        // The write may be given up, and repeated while the connection ends.
+        let last = std::mem::replace(&mut self.last_retained, LastWrite::Unanswered);
         let retained: Vec<&Message> = self
             .deferred
             .iter()
@@ -90,19 +85,17 @@ impl Connection {
             .filter(|message| message.retain)
             .collect();
         let scope = sessions::split(&self.key).0.into();
-        let check = || self.check_attempt();
-        let writing = self.mqtt.retained.write_checking(&scope, retained, check);
-        let mut refusals = timeout(self.client.front.config.operation_timeout, writing)
-            .await??
-            .into_iter();
+        let confirm_owner = || self.save(None, None);
+        let writing =
+            (self.mqtt.retained).write((&scope, &self.key), last, retained, confirm_owner);
+        let written = timeout(self.client.front.config.operation_timeout, writing).await??;
+        self.last_retained = written.last;
+        let mut refusals = written.refusals.into_iter();
         // A subscriber that has missed the write was bound before now.
         self.received_at = Instant::now();
         self.await_lease().await;
         let mut outcome = Ok(());
-        for Deferred {
-            message, number, ..
-        } in std::mem::take(&mut self.deferred)
-        {
+        for Deferred { message, number } in std::mem::take(&mut self.deferred) {
             let routed = match message.retain.then(|| refusals.next()).flatten().flatten() {
                 Some(full) => Err(Violation::new(Reason::QUOTA_EXCEEDED, full.to_string())),
                 None => self.route(&message),
@@ -120,15 +113,6 @@ impl Connection {
             }
         }
         outcome
-    }
-
-    /// Only the owner of the session repeats a write. The client's next connection may have replaced the message.
-    async fn check_attempt(&self) -> Result<(), End> {
-        let first = self.deferred.front();
-        if first.is_some_and(|first| first.was_sent.swap(true, Ordering::Relaxed)) {
-            self.save(None, None).await?;
-        }
-        Ok(())
     }
 
     fn route(&mut self, message: &Message) -> Result<Routed, Violation> {

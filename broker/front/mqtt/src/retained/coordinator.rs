@@ -12,6 +12,7 @@ use model::batch::Record;
 use model::batch::txn::Producer;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+use super::fencing::{Token, Tokens};
 use super::record;
 use crate::scope::may_exist;
 
@@ -45,10 +46,33 @@ pub(crate) enum Full {
     Bytes(u64),
 }
 
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) enum Command {
+    TakeToken {
+        session: Arc<str>,
+    },
+    /// It has no token below level 11.
+    Write {
+        token: Option<Token>,
+        writes: Vec<Write>,
+    },
+}
+
+/// Untagged, because a broker of level 10 sends and expects the bare list of `Written`.
+#[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(untagged)]
+pub(crate) enum Reply {
+    Written(Vec<Option<Full>>),
+    Token(Token),
+    /// The token does not hold, and nothing was written.
+    Fenced,
+}
+
 pub(super) struct Coordinator {
     limits: Limits,
     metadata: broker_metadata::Handle,
     scopes: BTreeMap<Arc<str>, Usage>,
+    tokens: Tokens,
 }
 
 /// The retained messages of one virtual host.
@@ -112,14 +136,15 @@ impl Machine for Coordinator {
 
     type Settings = (Limits, broker_metadata::Handle);
     /// The key of a command is the scope.
-    type Command = Vec<Write>;
-    type Reply = Vec<Option<Full>>;
+    type Command = Command;
+    type Reply = Reply;
 
     fn new((limits, metadata): &Self::Settings) -> Self {
         Self {
             limits: *limits,
             metadata: metadata.clone(),
             scopes: BTreeMap::new(),
+            tokens: Tokens::default(),
         }
     }
 
@@ -135,7 +160,18 @@ impl Machine for Coordinator {
 
     fn lead(&mut self, _: &mut Step<Self>) {}
 
-    fn run(&mut self, scope: &Arc<str>, ticket: Ticket, writes: Vec<Write>, step: &mut Step<Self>) {
+    fn run(&mut self, scope: &Arc<str>, ticket: Ticket, command: Command, step: &mut Step<Self>) {
+        let writes = match command {
+            Command::TakeToken { session } => {
+                return step.reply(ticket, Reply::Token(self.tokens.take(&session)));
+            }
+            Command::Write {
+                token: Some(token), ..
+            } if !self.tokens.holds(token) => {
+                return step.reply(ticket, Reply::Fenced);
+            }
+            Command::Write { writes, .. } => writes,
+        };
         let usage = self.scopes.entry(scope.clone()).or_default();
         let mut refusals = Vec::with_capacity(writes.len());
         for Write { topic, value } in writes {
@@ -148,7 +184,7 @@ impl Machine for Coordinator {
             }
             refusals.push(refusal);
         }
-        step.reply(ticket, refusals);
+        step.reply(ticket, Reply::Written(refusals));
     }
 
     fn sweep(&mut self, step: &mut Step<Self>) {
@@ -184,6 +220,14 @@ fn from_base64<'de, D: Deserializer<'de>>(from: D) -> Result<Bytes, D::Error> {
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
+    use broker_coordinator::runtime::{Options, Runtime};
+    use machine::metadata::command::Command::{RegisterBroker, UnfenceBroker};
+    use machine::metadata::feature::Levels;
+    use machine::metadata::image::Image;
+    use model::BrokerId;
+
     use super::*;
     use crate::message::Message;
 
@@ -213,6 +257,82 @@ mod tests {
         );
         usage.set("a", &value("", None));
         assert_eq!((usage.bytes, usage.check("b", 10, limits)), (0, Ok(())));
+    }
+
+    #[test]
+    fn each_reply_decodes_and_written_keeps_its_released_form() {
+        let written = Reply::Written(vec![None, Some(Full::Messages(1))]);
+        let released = r#"[null,{"Messages":1}]"#;
+        assert_eq!(
+            serde_json::to_string(&written).ok().as_deref(),
+            Some(released)
+        );
+        for reply in [
+            written,
+            Reply::Token(Tokens::default().take("a")),
+            Reply::Fenced,
+        ] {
+            let decoded = serde_json::to_vec(&reply).and_then(|json| serde_json::from_slice(&json));
+            assert_eq!(decoded.ok(), Some(reply));
+        }
+    }
+
+    fn image_with_a_broker() -> Image {
+        let (mut image, id) = (Image::genesis(), BrokerId(0));
+        let register = RegisterBroker {
+            id,
+            levels: Levels::BUILD,
+            incarnation: uuid::Uuid::nil(),
+            endpoints: Vec::new(),
+            rack: None,
+            last_life: None,
+            previous_epoch: None,
+        };
+        image.apply(register, 0, 1);
+        let epoch = image.brokers[&id].epoch;
+        image.apply(UnfenceBroker { id, epoch }, 0, 2);
+        image
+    }
+
+    #[tokio::test]
+    async fn a_write_under_an_earlier_token_changes_nothing() {
+        let metadata = broker_metadata::Handle::in_memory(BrokerId(0), image_with_a_broker());
+        let limits = Limits {
+            messages_max: 1,
+            bytes_max: 100,
+        };
+        let options = Options {
+            partitions: 1,
+            replication_factor: 1,
+            topic_configs: Vec::new(),
+            append_timeout: Duration::from_secs(60),
+            sweep_every: Duration::from_secs(3_600),
+        };
+        let runtime =
+            Runtime::<Coordinator>::in_memory((limits, metadata.clone()), options, metadata).await;
+        let ask = async |command| runtime.submit(&"scope".into(), command).await.ok();
+        let take = async || match ask(Command::TakeToken {
+            session: "a".into(),
+        })
+        .await
+        {
+            Some(Reply::Token(token)) => Some(token),
+            other => panic!("{other:?}"),
+        };
+        let write = |token, topic: &str| Command::Write {
+            token,
+            writes: vec![Write {
+                topic: topic.into(),
+                value: value("1", None),
+            }],
+        };
+        let (earlier, latest) = (take().await, take().await);
+        assert_eq!(ask(write(earlier, "late")).await, Some(Reply::Fenced));
+        // The only place is still free.
+        assert_eq!(
+            ask(write(latest, "new")).await,
+            Some(Reply::Written(vec![None]))
+        );
     }
 
     #[test]

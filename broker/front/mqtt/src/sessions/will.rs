@@ -7,12 +7,14 @@ use std::time::Duration;
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use broker_auth::{Author, Listener, Login, Origin, Proof};
+use broker_coordinator::runtime::Runtime;
 use broker_queue::Event;
 use broker_runtime::clock::wall_ms;
 use broker_vhost::Front;
 use broker_vhost::outage::Outage;
 use broker_vhost::publisher::Publisher;
 use broker_vhost::topology::Client;
+use futures::FutureExt as _;
 use machine::metadata::image::Listener as Kind;
 use machine::routing::Routed;
 use mqtt_wire::Qos;
@@ -21,9 +23,10 @@ use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
+use super::coordinator::Coordinator;
 use super::state::{Will, split};
 use crate::message::Message;
-use crate::retained::Retained;
+use crate::retained::{LastWrite, Retained};
 use crate::{SESSION_DETAILS_LEVEL, names, scope};
 
 /// The pause between attempts while this broker is cut off from the metadata.
@@ -46,6 +49,8 @@ pub(crate) struct Wills {
     pub(crate) retained: Arc<Retained>,
     pub(crate) exchange: Arc<str>,
     pub(crate) sent: Counter,
+    /// The image has all metadata that was committed before this time.
+    pub(crate) caught_up_at: Arc<tokio::sync::Mutex<Option<Instant>>>,
 }
 
 impl Will {
@@ -112,9 +117,9 @@ impl Wills {
     }
 
     /// Returns when the queues have answered, or when the will can never be sent.
-    pub(super) async fn send(&self, key: &str, will: Will, hand_over: HandOver) {
+    pub(super) async fn send(&self, key: &Arc<str>, will: Will, hand_over: HandOver) {
         let (scope, client_id) = split(key);
-        match self.publish(scope, client_id, &will, hand_over).await {
+        match self.publish(key, &will, hand_over).await {
             Ok(()) => {
                 self.sent.inc();
             }
@@ -154,31 +159,55 @@ impl Wills {
     /// A write that went on after the client's next CONNACK could replace the client's newer retained message.
     async fn retain(
         &self,
-        scope: &str,
+        key: &Arc<str>,
         message: &Message,
         awaited: &CancellationToken,
     ) -> Result<(), String> {
-        let scope: Arc<str> = scope.into();
+        let scope: Arc<str> = split(key).0.into();
+        let confirm = || self.await_coordination(key).never_error();
         let overdue = async {
             awaited.cancelled().await;
             sleep(RETAIN_TIMEOUT).await;
         };
         tokio::select! {
-            refusals = self.retained.write(&scope, [message]) => {
-                refusals.into_iter().flatten().next().map_or(Ok(()), |full| Err(full.to_string()))
+            Ok(written) = self.retained.write((&scope, key), LastWrite::None, [message], confirm) => {
+                written.refusals.into_iter().flatten().next().map_or(Ok(()), |full| Err(full.to_string()))
             }
             () = overdue => Err("the retained messages are not available, and the client is back".to_owned()),
         }
     }
 
+    /// Returns only while this broker coordinates the session. A successor sends the will itself, and admits the client.
+    async fn await_coordination(&self, key: &str) {
+        let metadata = &self.front.metadata;
+        while !self.catch_up().await
+            || Runtime::<Coordinator>::coordinator_in(&metadata.image(), key)
+                != Some(metadata.this_broker())
+        {
+            sleep(RETRY_INTERVAL).await;
+        }
+    }
+
+    /// Applies all metadata that was committed before the call. Wills that wait together share one command.
+    async fn catch_up(&self) -> bool {
+        let asked_at = Instant::now();
+        let mut caught_up_at = self.caught_up_at.lock().await;
+        if caught_up_at.is_some_and(|at| at > asked_at) {
+            return true;
+        }
+        let began = Instant::now();
+        let is_current = self.front.metadata.catch_up().await.is_ok();
+        *caught_up_at = is_current.then_some(began);
+        is_current
+    }
+
     async fn publish(
         &self,
-        scope: &str,
-        client_id: &str,
+        key: &Arc<str>,
         will: &Will,
         hand_over: HandOver,
     ) -> Result<(), String> {
-        let front = &self.front;
+        let (front, (scope, client_id)) = (&self.front, split(key));
         while !front.security.is_current().await {
             sleep(RETRY_INTERVAL).await;
         }
@@ -206,7 +235,7 @@ impl Wills {
                 Err(broker_vhost::Error::Outage(Outage::CutOff)) => sleep(RETRY_INTERVAL).await,
                 Err(error) => return Err(error.to_string()),
                 Ok(_) if std::mem::take(&mut is_unretained) => {
-                    if let Err(error) = self.retain(scope, &message, &hand_over.awaited).await {
+                    if let Err(error) = self.retain(key, &message, &hand_over.awaited).await {
                         tracing::warn!(?scope, ?client_id, %error, "the will of an MQTT client is sent but not retained");
                     }
                 }
