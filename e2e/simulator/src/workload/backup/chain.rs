@@ -189,7 +189,7 @@ impl Step {
         };
         logs["count"].as_u64() > Some(names.len() as u64)
             || (names.iter().filter_map(|name| name.as_str()))
-                .any(|name| is_own(name.trim_end_matches(" (not uploaded yet, so it is empty)")))
+                .any(|name| is_own(name.split_once(" (").map_or(name, |(log, _remark)| log)))
     }
 }
 
