@@ -379,6 +379,7 @@ impl Driver {
             return;
         }
         if !self.hosted.contains_key(&partition) {
+            let holes = self.known_holes(partition);
             let opened = Hosted::open(
                 &self.context,
                 partition,
@@ -386,13 +387,13 @@ impl Driver {
                 &membership,
                 settings.clone(),
                 &self.mailbox,
-                self.is_damaged(partition),
+                !holes.is_empty(),
             );
             match opened {
                 Ok(mut hosted) => {
                     hosted.set_tier(self.tiers.get(&partition).copied());
-                    hosted.scrubbing.awaits_source =
-                        self.is_damaged(partition) && offline::needs_open_log(&membership);
+                    hosted.scrubbing.awaits_source = !holes.is_empty();
+                    hosted.scrubbing.told = holes;
                     self.offline.remove(&partition);
                     self.context.roster.set_failed(partition, false);
                     let early = self.context.roster.opened(hosted.handle());

@@ -69,8 +69,6 @@ impl Hosted {
 
     /// Such a log gets no summary, so that the next start checks its end.
     fn is_known_damaged(&self) -> bool {
-        self.shared.suspected.load(Ordering::Acquire)
-            || !self.scrubbing.told.is_empty()
-            || self.scrubbing.awaits_source
+        self.shared.suspected.load(Ordering::Acquire) || !self.scrubbing.told.is_empty()
     }
 }

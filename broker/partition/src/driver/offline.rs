@@ -4,11 +4,12 @@
 //! changes then may be what opening waited for: a damaged log is set aside only when the cluster does
 //! not count on it.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use commitlog::Error;
 use machine::replica::Membership;
-use model::TopicPartition;
+use model::{Offset, TopicPartition};
 use replica::{Fault, advice};
 
 use super::{Driver, hosted::has_room};
@@ -23,8 +24,8 @@ pub(super) struct Offline {
     membership: Membership,
     settings: Arc<Settings>,
     fault: Fault,
-    /// Reading has found damage that opening may not see.
-    damaged: bool,
+    /// The offsets of damage that reading has found, and that opening may not see.
+    holes: BTreeSet<Offset>,
     /// When to ask the cluster to let this replica go; `None` when it need not or has been asked.
     resign_at_ms: Option<i64>,
 }
@@ -69,13 +70,13 @@ impl Driver {
                 advice(error)
             );
         }
-        let damaged = self.is_damaged(partition);
+        let holes = self.known_holes(partition);
         self.set_offline(
             partition,
             topic,
             membership,
             settings,
-            (error, damaged),
+            (error, holes),
             now_ms,
         );
     }
@@ -87,7 +88,7 @@ impl Driver {
         topic: &Arc<str>,
         membership: Membership,
         settings: Arc<Settings>,
-        (error, damaged): (&Error, bool),
+        (error, holes): (&Error, BTreeSet<Offset>),
         now_ms: i64,
     ) {
         let offline = Offline {
@@ -96,7 +97,7 @@ impl Driver {
             membership,
             settings,
             fault: Fault::of(error, now_ms),
-            damaged,
+            holes,
         };
         self.offline.insert(partition, offline);
     }
@@ -106,8 +107,9 @@ impl Driver {
         membership.shares(self.context.this)
     }
 
-    pub(super) fn is_damaged(&self, partition: TopicPartition) -> bool {
-        self.offline.get(&partition).is_some_and(|o| o.damaged)
+    pub(super) fn known_holes(&self, partition: TopicPartition) -> BTreeSet<Offset> {
+        let offline = self.offline.get(&partition);
+        offline.map_or_else(BTreeSet::new, |offline| offline.holes.clone())
     }
 
     /// Whether a damaged replica is still to be let go: then it is asked for with what is agreed on now.
@@ -122,7 +124,7 @@ impl Driver {
         let Some(offline) = self.offline.get_mut(&partition) else {
             return false;
         };
-        if !(offline.damaged && counted_on) || needs_open_log(membership) {
+        if offline.holes.is_empty() || !counted_on || needs_open_log(membership) {
             return false;
         }
         offline.membership = membership.clone();

@@ -11,7 +11,7 @@ use bytes::Bytes;
 use commitlog::{Error, Hole};
 use model::{BrokerId, Offset, TopicPartition};
 
-use super::{Driver, hosted::Hosted, offline::needs_open_log};
+use super::{Driver, Job, hosted::Hosted, offline::needs_open_log};
 
 impl Driver {
     /// Somebody found damage at `offset`, or was overtaken by a cut.
@@ -21,7 +21,10 @@ impl Driver {
         };
         match hosted.local.log().hole_at(offset) {
             Ok(Some(hole)) => self.mend(partition, hole),
-            Ok(None) => hosted.look_again(),
+            Ok(None) => {
+                hosted.scrubbing.told.remove(&offset);
+                hosted.look_again();
+            }
             Err(error) => {
                 hosted.look_again();
                 tracing::error!(
@@ -111,6 +114,7 @@ impl Driver {
         }
         // It may have been cut or deleted meanwhile.
         if let Ok(Some(hole)) = hosted.local.log().hole_at(hole.from) {
+            hosted.scrubbing.told.insert(hole.from);
             let why = patched.and_then(Result::err);
             self.copy_again(partition, &why.unwrap_or_else(|| hole.error()), now_ms);
         }
@@ -118,19 +122,19 @@ impl Driver {
 
     /// Gives the log up for a copy of another.
     fn copy_again(&mut self, partition: TopicPartition, error: &Error, now_ms: i64) {
+        let (this, is_stale) = (self.context.this, self.skips_assignment(partition));
         let Some(hosted) = self.hosted.get_mut(&partition) else {
             return;
         };
         let membership = hosted.local.machine().membership().clone();
-        if needs_open_log(&membership) {
+        let counted_on = membership.shares(this);
+        let is_only_copy = !counted_on && membership.in_sync.contains(&this);
+        // A replica that skips assignments may have missed the loss of its leader.
+        if is_stale || is_only_copy || needs_open_log(&membership) {
             hosted.scrubbing.awaits_source = true;
             return;
         }
-        let topic = hosted.topic.clone();
-        let counted_on = self.is_counted_on(&membership);
-        if !counted_on && membership.in_sync.contains(&self.context.this) {
-            return;
-        }
+        let (topic, holes) = (hosted.topic.clone(), hosted.scrubbing.told.clone());
         tracing::error!(
             %partition,
             %topic,
@@ -153,7 +157,7 @@ impl Driver {
             &topic,
             membership.clone(),
             settings.clone(),
-            (error, true),
+            (error, holes),
             now_ms,
         );
         if !counted_on {
@@ -164,7 +168,7 @@ impl Driver {
 }
 
 impl Hosted {
-    /// Scrubs a log with known damage, once the partition has a leader and another replica to repair from.
+    /// Repairs the known damage, once the partition has a leader and another replica to repair from.
     pub(super) fn resume_repair(&mut self) {
         let membership = self.local.machine().membership();
         if self.scrubbing.awaits_source
@@ -172,7 +176,12 @@ impl Hosted {
             && !sources(membership.leader, &membership.in_sync, self.context.this).is_empty()
         {
             self.scrubbing.awaits_source = false;
-            self.begin_scrub();
+            for &offset in &self.scrubbing.told {
+                let partition = self.partition;
+                self.shared
+                    .mailbox
+                    .send(Job::Suspected { partition, offset });
+            }
         }
     }
 

@@ -62,7 +62,7 @@ impl Hosted {
         self.begin_scrub();
     }
 
-    pub(super) fn begin_scrub(&mut self) {
+    fn begin_scrub(&mut self) {
         let stop = Arc::new(AtomicBool::new(false));
         if let Some(earlier) = self.scrubbing.stop.replace(stop.clone()) {
             earlier.store(true, Ordering::Relaxed);

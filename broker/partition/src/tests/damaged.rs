@@ -93,6 +93,28 @@ async fn damaged_leader_is_repaired_when_a_follower_joins_its_isr() {
     await_repair(&cluster, partition).await;
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn repair_that_lost_its_source_goes_on_when_the_source_is_back() {
+    let (cluster, partition, replica, hole) = damaged_follower().await;
+    assign_with_isr(&replica, Some(2), &[2], EPOCH);
+    fail_repair(&replica, hole);
+    await_driver(&replica).await;
+    assign_with_isr(&replica, Some(2), &[1, 2], EPOCH + 1);
+    await_repair(&cluster, partition).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn draining_follower_keeps_its_damaged_log_for_an_election() {
+    let (cluster, partition, follower, hole) = damaged_follower().await;
+    assign(&follower, Some(1), EPOCH);
+    await_driver(&follower).await;
+    follower.0.mailbox.announce_drain();
+    fail_repair(&follower, hole);
+    await_driver(&follower).await;
+    let report = log_end(&cluster.roster(2), partition, EPOCH, true);
+    assert_eq!(report.map(|log| log.end), Some(2));
+}
+
 async fn await_repair(cluster: &Cluster, partition: TopicPartition) {
     let segment = |broker| std::fs::read(segment_of(cluster.directory(broker), partition)).unwrap();
     let mut changes = cluster.roster(2).changes();
