@@ -156,7 +156,7 @@ impl Remote {
         let answer = shard_link::propose(self, shard, &command, None).await;
         Some(Applied {
             reply: answer.reply.ok()?,
-            was_sent_again: !answer.at_once,
+            was_sent_again: answer.was_sent_again,
         })
     }
 

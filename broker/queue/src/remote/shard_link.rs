@@ -176,6 +176,8 @@ pub(super) struct Answer {
     pub(super) reply: Result<Bytes, Never>,
     /// By who was asked first. Otherwise others may have led meanwhile, and have carried it out.
     pub(super) at_once: bool,
+    /// An earlier attempt may have been applied too.
+    pub(super) was_sent_again: bool,
 }
 
 /// What is to be tried in place of a batch that no leader can take, the last first. A single request is refused.
@@ -261,7 +263,7 @@ pub(super) async fn propose(
     let here = remote.0.links.broker();
     let mut target = leader;
     let mut turn = 0;
-    let mut at_once = true;
+    let (mut at_once, mut was_sent_again) = (true, false);
     loop {
         let to = target
             .take()
@@ -289,7 +291,9 @@ pub(super) async fn propose(
             by: to,
             reply,
             at_once,
+            was_sent_again,
         };
+        let is_unknown = matches!(proposed, Proposed::Unknown);
         match proposed {
             Proposed::Applied(reply) => return answered(Ok(reply)),
             Proposed::Never => return answered(Err(Never)),
@@ -301,6 +305,7 @@ pub(super) async fn propose(
             }
         }
         at_once = false;
+        was_sent_again |= is_unknown;
     }
 }
 

@@ -113,6 +113,8 @@ fn release_counts_also_if_its_first_reply_was_lost() {
         // Another client has decided first.
         let answers = vec![applied(REPORT), applied(&[0, 0])];
         assert_eq!(release(true, answers).await, Ok(Resolved::default()));
+        let answers = vec![applied(REPORT), Proposed::Elsewhere(None), applied(&[0, 0])];
+        assert_eq!(release(true, answers).await, Ok(Resolved::default()));
     };
     process::simulate(|_| 0, main);
 }
