@@ -165,7 +165,14 @@ impl Starting {
         let listeners = parts.listeners.clone();
         let security = Security::start(config, &config.security, listeners, metadata.clone())?;
         security.register(&parts.telemetry);
-        metadata.validate_commands(super::capacity::validator(config.base.clone()));
+        let (capacity, mesh) = (
+            super::capacity::validator(config.base.clone()),
+            parts.mesh.clone(),
+        );
+        metadata.validate_commands(Box::new(move |image, command| {
+            super::peer_tls::check(command, &mesh)?;
+            capacity(image, command)
+        }));
         let stop = parts.stop.clone();
         Ok(Self {
             base: Arc::new(config.base.clone()),

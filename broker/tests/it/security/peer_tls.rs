@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use machine::metadata::command::Command;
+use machine::metadata::command::{Command, Reply};
 use machine::metadata::image::ConfigResource;
 use tokio::time::sleep;
 
@@ -11,13 +11,17 @@ use super::*;
 const KEY: &str = "millrace.peer.tls.required";
 const MARKER: &str = "peer-tls-required";
 
-/// Sets the key, and waits until broker 0 has stored the change.
-async fn require(secured: &Secured, is_required: bool) {
+async fn alter(secured: &Secured, is_required: bool) -> Reply {
     let alter = Command::AlterConfigs {
         resource: ConfigResource::BrokerDefault,
         changes: vec![(KEY.into(), is_required.then(|| "true".into()))],
     };
-    secured.cluster.metadata(0).submit(alter).await.unwrap();
+    secured.cluster.metadata(0).submit(alter).await.unwrap()
+}
+
+/// Sets the key, and waits until broker 0 has stored the change.
+async fn require(secured: &Secured, is_required: bool) {
+    alter(secured, is_required).await;
     let marker = secured.cluster.data_dir(0).join(MARKER);
     let stored = async {
         while marker.exists() != is_required {
@@ -62,4 +66,21 @@ async fn a_broker_requires_tls_from_its_start_until_the_key_is_deleted() {
     // As after a crash, the stored snapshot lacks the setting.
     std::fs::write(secured.cluster.data_dir(0).join(MARKER), "").unwrap();
     assert!(restart_alone(&mut secured).await);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn tls_cannot_be_required_while_a_broker_has_none() {
+    let mut secured = Secured::start_with(2, &[], &format!("{KEY}=false")).await;
+    let cluster = &mut secured.cluster;
+    cluster.stop_broker(1).await;
+    cluster.add_setting("listener.security.protocol.map=KAFKA:SASL_SSL,AMQP:SSL,ADMIN:SSL,MANAGEMENT:SSL,REGISTRY:SSL");
+    cluster.start_broker(1).await;
+    cluster.all_in().await;
+    // With two voters, this command needs a connection from broker 0 to broker 1.
+    assert_eq!(alter(&secured, false).await, Reply::Done);
+    let refused = alter(&secured, true).await;
+    assert!(
+        format!("{refused:?}").contains("restart broker 1"),
+        "{refused:?}"
+    );
 }
