@@ -31,7 +31,7 @@ async fn require(secured: &Secured, is_required: bool) {
     timeout(LONG, stored).await.unwrap();
 }
 
-/// Restarts broker 0 while the other voter is away, and asks it whether it refuses plain peers.
+/// Restarts broker 0 while the other voters are away, and asks it whether it refuses plain peers.
 async fn restart_alone(secured: &mut Secured) -> bool {
     let access = Access {
         tls: secured.tls(Some(
@@ -42,7 +42,7 @@ async fn restart_alone(secured: &mut Secured) -> bool {
         login: None,
     };
     let cluster = &mut secured.cluster;
-    for id in [0, 1] {
+    for id in 0..3 {
         cluster.stop_broker(id).await;
     }
     cluster.start_broker(0).await;
@@ -50,14 +50,16 @@ async fn restart_alone(secured: &mut Secured) -> bool {
     let is_required = admin.security().await.unwrap().requires_peer_tls;
     // An image that is not current must not remove the marker.
     assert_eq!(cluster.data_dir(0).join(MARKER).exists(), is_required);
-    cluster.start_broker(1).await;
+    for id in 1..3 {
+        cluster.start_broker(id).await;
+    }
     cluster.all_in().await;
     is_required
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_broker_requires_tls_from_its_start_until_the_key_is_deleted() {
-    let mut secured = Secured::start_with(2, &[], &format!("{KEY}=false")).await;
+    let mut secured = Secured::start_with(3, &[], &format!("{KEY}=false")).await;
     assert!(!restart_alone(&mut secured).await);
     require(&secured, true).await;
     assert!(restart_alone(&mut secured).await);
@@ -70,14 +72,18 @@ async fn a_broker_requires_tls_from_its_start_until_the_key_is_deleted() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn tls_cannot_be_required_while_a_broker_has_none() {
-    let mut secured = Secured::start_with(2, &[], &format!("{KEY}=false")).await;
+    let mut secured = Secured::start_with(3, &[], &format!("{KEY}=false")).await;
     let cluster = &mut secured.cluster;
     cluster.stop_broker(1).await;
     cluster.add_setting("listener.security.protocol.map=KAFKA:SASL_SSL,AMQP:SSL,ADMIN:SSL,MANAGEMENT:SSL,REGISTRY:SSL");
     cluster.start_broker(1).await;
     cluster.all_in().await;
-    // With two voters, this command needs a connection from broker 0 to broker 1.
-    assert_eq!(alter(&secured, false).await, Reply::Done);
+    let connected = async {
+        while secured.operator().security().await.unwrap().plain_peers != [1] {
+            sleep(Duration::from_millis(20)).await;
+        }
+    };
+    timeout(LONG, connected).await.unwrap();
     let refused = alter(&secured, true).await;
     assert!(
         format!("{refused:?}").contains("restart broker 1"),
