@@ -56,6 +56,7 @@ impl Machine for Coordinator {
     fn lead(&mut self, step: &mut Step<Self>) {
         self.state.lead();
         self.abort_restored(step);
+        limit_starts(&mut self.state, step.now_ms());
         self.carry_out(step);
     }
 
@@ -148,5 +149,48 @@ impl Coordinator {
             }
         }
         self.memory.set(self.state.bytes());
+    }
+}
+
+/// An open transaction that began by a clock ahead of this one times out as if it had begun now.
+fn limit_starts(state: &mut State, now_ms: i64) {
+    let all = state.all();
+    let ahead = all.filter(|(_, open)| open.status == Status::Ongoing && open.start_ms > now_ms);
+    for (id, mut transaction) in Vec::from_iter(ahead) {
+        transaction.start_ms = now_ms;
+        state.apply(&id, Some(transaction));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use broker_coordinator_machine::txn::Transaction;
+
+    use super::*;
+
+    #[test]
+    fn a_new_coordinator_waits_at_most_one_timeout_whatever_its_clock() {
+        for (now_ms, deadline_ms) in [(1_000, 9_000), (601_000, 608_000)] {
+            let mut state = State::new(Config {
+                timeout_max_ms: 8_000,
+                id_expiration_ms: 8_000,
+                bytes_max: 1 << 20,
+            });
+            let open = Transaction {
+                producer: Producer { id: 1, epoch: 0 },
+                status: Status::Ongoing,
+                partitions: [("t".into(), 0)].into(),
+                start_ms: 600_000,
+                update_ms: 600_000,
+                timeout_ms: 8_000,
+                is_version_2: false,
+                last_epoch: None,
+                next_id: None,
+                previous_id: None,
+            };
+            state.apply(&"id".into(), Some(open));
+            limit_starts(&mut state, now_ms);
+            assert_eq!(state.next_deadline_ms(), Some(deadline_ms));
+        }
     }
 }
