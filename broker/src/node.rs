@@ -368,7 +368,11 @@ impl Node {
             }
             self.groups.hand_over().await;
         };
+        let mut failed = self.groups.failed();
+        let disk_failed = async { failed.wait_for(|failed| *failed).await.is_ok() };
         tokio::select! {
+            // The image no longer changes, so the broker would serve from outdated metadata.
+            true = disk_failed => tracing::warn!("stopping without handing over: the disk has failed"),
             left = timeout(DRAIN_TIMEOUT, leave) => {
                 if left.is_err() {
                     tracing::warn!("stopping without having handed over everything");

@@ -138,8 +138,9 @@ impl Forwarder {
             () = over => None,
         };
         match answer {
-            Some(answer) if answer.code != 0 => answer,
-            // A broker that is cut off would not know of a promotion, after which the source's records are not copied.
+            Some(answer) if answer::is_retriable(&answer) => answer,
+            // A broker that is cut off would not know of a promotion. After one, the source's records are not copied,
+            // and the source refuses the sequences that follow the batches which were written here.
             Some(answer)
                 if metadata.await_freshness(Instant::now()).await
                     && !is_over(&metadata.image()) =>
