@@ -16,7 +16,7 @@ use model::BrokerId;
 use serde::{Deserialize, Serialize};
 use tokio::sync::Mutex;
 use tokio::task::spawn_blocking;
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 use uuid::Uuid;
 
 use crate::backup;
@@ -25,6 +25,9 @@ use crate::plan::{self, Order, Survivor, Survivors};
 use crate::witness::Witness;
 
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
+/// A leader that has just lost its majority appends until its lease of 175 ms ends. An order holds only for a log that
+/// ends where the survey found it.
+const LEADER_LEASE_WAIT: Duration = Duration::from_millis(500);
 /// Each broker may know of brokers that the one before did not.
 const FORWARDS_MAX: u8 = 2;
 
@@ -157,6 +160,9 @@ impl Recoverer {
         let (mut survivors, mut latest) = self.survey().await?;
         let mut image = None;
         if forwards > 0 || plan::metadata_source(&survivors) == Some(this) {
+            if !request.dry_run {
+                sleep(LEADER_LEASE_WAIT).await;
+            }
             image = Some(self.reach_registered().await?);
             (survivors, latest) = self.survey().await?;
         }
