@@ -36,7 +36,7 @@ impl Drop for UnderWay<'_> {
     }
 }
 
-/// What a writer knows of its previous write.
+/// The outcome of a connection's previous retained write.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum LastWrite {
     /// There was none, or it was answered below level 11.
