@@ -134,11 +134,20 @@ impl Head {
         self.from <= self.floor()
     }
 
-    /// The manifest, if a restore reads it.
+    /// The manifest, if a restore needs it.
     pub fn base(&self) -> Option<ManifestRef> {
-        let is_needed =
+        let fills_gap =
             |manifest: &ManifestRef| self.from > self.start && manifest.end > self.start;
-        self.manifest.filter(is_needed)
+        self.prefix().or(self.manifest.filter(fills_gap))
+    }
+
+    /// The manifest, if it has the log's first record and no record from after the point.
+    ///
+    /// A restored tiered partition leaves these slabs in the store. So the point needs them, even if its pieces have the same records.
+    pub fn prefix(&self) -> Option<ManifestRef> {
+        let fits =
+            |of: &ManifestRef| (of.start..of.end).contains(&self.start) && of.end <= self.end;
+        self.manifest.filter(|of| fits(of) && !self.has_base)
     }
 
     /// The end of the part that needs no piece. Slabs that begin behind the start replace nothing.

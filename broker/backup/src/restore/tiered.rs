@@ -36,7 +36,7 @@ impl Tiered {
             let stored = Stored {
                 partition,
                 start: Offset(head.start),
-                manifest: manifest(head)?,
+                manifest: head.prefix()?,
             };
             Some((log, stored))
         });
@@ -87,12 +87,6 @@ impl Tiered {
         let local_starts = stream::iter(reads).buffer_unordered(MANIFESTS_AHEAD);
         local_starts.try_collect().await
     }
-}
-
-/// The manifest, if it has the log's first record and no record from after the point.
-fn manifest(head: &Head) -> Option<ManifestRef> {
-    let fits = |of: &ManifestRef| (of.start..of.end).contains(&head.start) && of.end <= head.end;
-    head.manifest.filter(|of| fits(of) && !head.has_base)
 }
 
 /// Delayed records wait only in a local log. The head's state names an offset below all of them.
@@ -200,7 +194,7 @@ pub(super) mod tests {
 
     #[test]
     fn a_disk_gets_the_records_behind_the_slabs_and_the_delayed_ones() {
-        let bytes = |head: Head| manifest(&head).map(|of| tail_bytes(&head, &of));
+        let bytes = |head: Head| head.prefix().map(|of| tail_bytes(&head, &of));
         assert_eq!(bytes(head(5, &[])), Some(200));
         assert_eq!(bytes(head(5, &70_i64.to_be_bytes())), Some(500));
         assert_eq!(bytes(head(5, &110_i64.to_be_bytes())), Some(200));
