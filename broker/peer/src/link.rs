@@ -203,6 +203,7 @@ impl Link {
                         ended = self.receive(inbox, &connection) => ended,
                         () = moved => Ok(()),
                         () = self.config.security.forbids(connection.is_tls) => Ok(()),
+                        () = self.config.security.can_secure(connection.is_tls, connection.remote) => Ok(()),
                     };
                     drop(closing);
                     self.count_loss(&ended);
@@ -220,7 +221,7 @@ impl Link {
                     if error.kind() == io::ErrorKind::InvalidData
                         && !std::mem::replace(&mut has_warned, true)
                     {
-                        tracing::warn!(peer = %self.to, %error, "handshake with a broker failed; check the certificates of both PEER listeners");
+                        tracing::warn!(peer = %self.to, %error, "handshake with a broker failed; check that both PEER listeners have TLS, and that each trusts the other's certificate");
                     }
                     tracing::debug!(peer = %self.to, host = %target.host, port = target.port, %error, "cannot connect");
                     report(false);

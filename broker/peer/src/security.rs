@@ -2,14 +2,21 @@
 //!
 //! A running cluster moves to TLS one broker at a time. Until TLS is required, a broker accepts both, dials with TLS, and
 //! dials again in plain text if the peer hangs up on the hello. Once TLS is required, plain connections end.
+//! A reset looks like such a hang-up, so the broker repeats the hello for as long as its connection is plain.
 
 use std::io;
 use std::net::SocketAddr;
+use std::time::Duration;
 
 use broker_net::tls::Tls;
 use broker_net::{Stream, Transport};
 use tokio::net::TcpStream;
+use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
+
+use super::connection::GREETING_TIMEOUT;
+
+const HELLO_INTERVAL: Duration = Duration::from_secs(2);
 
 /// The default is plain text. Cheap to clone.
 #[derive(Clone, Debug, Default)]
@@ -48,6 +55,20 @@ impl Security {
             std::future::pending::<()>().await;
         }
         self.required.cancelled().await;
+    }
+
+    /// Waits until TLS can replace a plain connection to the peer at `remote`.
+    pub(super) async fn can_secure(&self, is_tls: bool, remote: SocketAddr) {
+        let Some(tls) = self.tls.as_ref().filter(|_| !is_tls) else {
+            return std::future::pending().await;
+        };
+        loop {
+            sleep(HELLO_INTERVAL).await;
+            let hello = async { tls.connect(TcpStream::connect(remote).await?).await };
+            if let Ok(Ok(_)) = timeout(GREETING_TIMEOUT, Box::pin(hello)).await {
+                return;
+            }
+        }
     }
 
     pub(super) async fn accept(&self, socket: TcpStream) -> io::Result<Stream> {

@@ -68,6 +68,37 @@ async fn a_broker_without_tls_is_a_peer_until_tls_is_required() {
 }
 
 #[tokio::test]
+async fn a_connection_that_a_broken_hello_made_plain_is_replaced() {
+    let ca = Authority::new("ca");
+    let (a, b) = (secured(&ca, A, false).await, secured(&ca, B, false).await);
+    let proxy = TcpListener::bind("127.0.0.1:0").await.expect("bind");
+    let (host, port) = (b.1.host.clone(), proxy.local_addr().expect("bound").port());
+    let (has_ended, mut ended) = mpsc::unbounded_channel();
+    let port_of_b = b.1.port;
+    tokio::spawn(async move {
+        drop(proxy.accept().await);
+        while let Ok((mut from_a, _)) = proxy.accept().await {
+            let has_ended = has_ended.clone();
+            tokio::spawn(async move {
+                let mut first = [0];
+                from_a.peek(&mut first).await?;
+                let mut to_b = TcpStream::connect(("127.0.0.1", port_of_b)).await?;
+                drop(tokio::io::copy_bidirectional(&mut from_a, &mut to_b).await);
+                let _ = has_ended.send(first[0]);
+                std::io::Result::Ok(())
+            });
+        }
+    });
+    a.0.set_peers(BTreeMap::from([(B, Address { host, port })]));
+    const TLS_HANDSHAKE: u8 = 22;
+    let plain_ends = async { while ended.recv().await == Some(TLS_HANDSHAKE) {} };
+    let waited = tokio::time::timeout(Duration::from_secs(60), plain_ends).await;
+    waited.expect("the plain connection ends");
+    await_alive(&a.0, B, true).await;
+    assert_eq!(a.0.plain_peers(), []);
+}
+
+#[tokio::test]
 async fn a_clients_certificate_from_the_same_ca_gets_no_greeting() {
     let ca = Authority::new("ca");
     let (_mesh, address) = secured(&ca, B, true).await;
