@@ -53,6 +53,9 @@ impl Config {
 /// After a leader was last heard, its voters refuse to elect another for about this time.
 pub(super) const ELECTION_TIMEOUT_MS: u64 = 170;
 pub(super) const ELECTION_TIMEOUT: Duration = Duration::from_millis(ELECTION_TIMEOUT_MS);
+const LEASE_MS: u64 = ELECTION_TIMEOUT_MS + 5;
+/// A leader begins a write only within this time of a round trip to a majority.
+pub const LEADER_LEASE: Duration = Duration::from_millis(LEASE_MS);
 /// How long a candidate waits for a vote, which waits for the voter's disk.
 pub(super) const VOTE_TIMEOUT: Duration = Duration::from_secs(15);
 
@@ -62,7 +65,7 @@ pub(super) fn openraft_config(id: GroupId) -> io::Result<openraft::Config> {
         cluster_name: id.0.to_string(),
         election_timeout_min: ELECTION_TIMEOUT_MS,
         // Also the lease during which voters refuse a candidate after they last heard the leader.
-        election_timeout_max: ELECTION_TIMEOUT_MS + 5,
+        election_timeout_max: LEASE_MS,
         // No heartbeat is sent by itself. A heartbeat that renews the lease before a write counts as failed after
         // this time; with slow syncs every write needs one.
         heartbeat_interval: ELECTION_TIMEOUT_MS - 5,

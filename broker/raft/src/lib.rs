@@ -53,7 +53,7 @@ mod wal;
 
 pub use archived::{Base, End};
 pub use compaction::Footprint;
-pub use config::Config;
+pub use config::{Config, LEADER_LEASE};
 pub use damage::{Damage, is_damage};
 pub use forced::Forced;
 pub use group::{Group, ProposeError, Status};

@@ -8,7 +8,7 @@ use std::time::Duration;
 use api::admin::{RECOVERY_NAME_CHARS_MAX, RecoveryReport, RecoveryRequest, RecoveryState};
 use archive::Store;
 use broker_peer::{Address, Encode, Json, Mesh, Question, Service};
-use broker_raft::{GroupId, Groups};
+use broker_raft::{GroupId, Groups, LEADER_LEASE};
 use futures::future::BoxFuture;
 use machine::metadata::image::{Image, Listener};
 use machine::metadata::restarted::Kept;
@@ -25,9 +25,9 @@ use crate::plan::{self, Order, Survivor, Survivors};
 use crate::witness::Witness;
 
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
-/// A leader that has just lost its majority appends until its lease of 175 ms ends. An order holds only for a log that
+/// A leader that has just lost its majority appends until its lease ends. An order holds only for a log that
 /// ends where the survey found it.
-const LEADER_LEASE_WAIT: Duration = Duration::from_millis(500);
+const LEADER_LEASE_WAIT: Duration = LEADER_LEASE.saturating_mul(3);
 /// Each broker may know of brokers that the one before did not.
 const FORWARDS_MAX: u8 = 2;
 
