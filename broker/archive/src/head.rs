@@ -134,20 +134,24 @@ impl Head {
         self.from <= self.floor()
     }
 
-    /// The manifest, if a restore needs it.
+    /// The manifest, if a restore reads it.
     pub fn base(&self) -> Option<ManifestRef> {
-        let fills_gap =
+        let is_needed =
             |manifest: &ManifestRef| self.from > self.start && manifest.end > self.start;
-        self.prefix().or(self.manifest.filter(fills_gap))
+        self.manifest.filter(is_needed)
     }
 
     /// The manifest, if it has the log's first record and no record from after the point.
-    ///
-    /// A restored tiered partition leaves these slabs in the store. So the point needs them, even if its pieces have the same records.
     pub fn prefix(&self) -> Option<ManifestRef> {
         let fits =
             |of: &ManifestRef| (of.start..of.end).contains(&self.start) && of.end <= self.end;
         self.manifest.filter(|of| fits(of) && !self.has_base)
+    }
+
+    /// The head of a tiered partition. A restore leaves its slabs in the store, so no piece replaces them.
+    pub fn tiered(self) -> Self {
+        let from = self.prefix().map_or(self.from, |of| of.end.max(self.from));
+        Self { from, ..self }
     }
 
     /// The end of the part that needs no piece. Slabs that begin behind the start replace nothing.

@@ -155,9 +155,11 @@ fn a_point_needs_the_slabs_that_a_restore_leaves_in_the_store() {
     let first = Head::after(None, &at(0, 50), None, pieces(0, false, 500), point(1));
     let more = pieces(50, true, 100);
     let second = Head::after(Some(&first), &at(0, 60), slabs(0, 20), more, point(2));
-    assert_eq!((second.from, second.prefix()), (0, slabs(0, 20)));
-    assert_eq!(second.base(), slabs(0, 20));
-    assert!(!second.reads_piece(0, 20) && second.reads_piece(10, 50));
+    assert_eq!((second.prefix(), second.base()), (slabs(0, 20), None));
+    let tiered = second.tiered();
+    assert_eq!(tiered.base(), slabs(0, 20));
+    assert!(tiered.is_complete());
+    assert!(!tiered.reads_piece(0, 20) && tiered.reads_piece(10, 50));
 }
 
 #[test]

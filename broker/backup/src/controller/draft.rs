@@ -163,7 +163,7 @@ impl<'a> Draft<'a> {
             Some(Head::after(None, &emptied, None, (nothing, 0), self.point))
         } else {
             let same = before.filter(|head| !head.differs(&position, manifest));
-            same.map(|head| head.unchanged(&position, self.point))
+            same.map(|head| as_stored(head.unchanged(&position, self.point), &self.image, key))
         };
         log.noted = Some((broker, position));
     }
@@ -209,7 +209,8 @@ impl<'a> Draft<'a> {
             if let Some(log) = self.logs.get_mut(&key)
                 && let Some((_, position)) = &log.noted
             {
-                log.head = Some(Head::after(before, position, manifest, upload, self.point));
+                let head = Head::after(before, position, manifest, upload, self.point);
+                log.head = Some(as_stored(head, &self.image, key));
             }
         }
         let used = uploaded.parcels.into_iter();
@@ -382,6 +383,13 @@ impl<'a> Draft<'a> {
             }));
         }
         outcomes
+    }
+}
+
+fn as_stored(head: Head, image: &Image, log: LogKey) -> Head {
+    match image.archive.tier_of(log) {
+        Some(_) => head.tiered(),
+        None => head,
     }
 }
 

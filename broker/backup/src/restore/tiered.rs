@@ -97,14 +97,15 @@ fn local_from(head: &Head, manifest: &ManifestRef) -> i64 {
 
 /// It assumes that all records of a log have about the same size.
 fn tail_bytes(head: &Head, manifest: &ManifestRef) -> u64 {
-    let share = |bytes: u64, from: i64, (start, end): (i64, i64)| {
-        let (part, all) = (end.abs_diff(from.max(start).min(end)), end.abs_diff(start));
-        let share = (u128::from(bytes) * u128::from(part)).checked_div(all.into());
-        u64::try_from(share.unwrap_or(0)).unwrap_or(bytes)
+    let size_of = |records: u64| {
+        let all = manifest.end.abs_diff(manifest.start);
+        let bytes = (u128::from(manifest.bytes) * u128::from(records)).checked_div(all.into());
+        u64::try_from(bytes.unwrap_or(0)).unwrap_or(u64::MAX)
     };
-    let from = local_from(head, manifest);
-    let of_slabs = share(manifest.bytes, from, (manifest.start, manifest.end));
-    of_slabs.saturating_add(share(head.bytes, manifest.end, (head.from, head.end)))
+    let from = local_from(head, manifest).max(manifest.start);
+    // The size of the pieces includes those that the slabs repeat.
+    let of_pieces = size_of(head.end.abs_diff(manifest.end)).min(head.bytes);
+    size_of(manifest.end.abs_diff(from)).saturating_add(of_pieces)
 }
 
 /// A footer has the producers only at its slab's end. So a local log begins at the end of a slab, or at the log's start.

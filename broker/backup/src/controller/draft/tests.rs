@@ -282,6 +282,36 @@ fn a_tiered_log_has_the_start_and_the_slabs_of_the_metadata_at_the_cut() {
 }
 
 #[test]
+fn a_point_needs_the_slabs_of_a_tiered_log_although_its_pieces_repeat_them() {
+    let LogKey::Partition(orders) = ORDERS else {
+        unreachable!();
+    };
+    let manifest = ManifestRef {
+        object: object(),
+        start: 0,
+        end: 2,
+        epoch: 0,
+        bytes: 1,
+        inherited: 0,
+        waits_from: None,
+    };
+    for is_tiered in [false, true] {
+        let mut scene = Scene::new();
+        scene.take(&[(ORDERS, 6, 0)]);
+        let archive = &mut scene.image.archive;
+        archive.manifests.insert(ORDERS, manifest);
+        if is_tiered {
+            archive.tiers.insert(orders, model::Offset(0));
+        }
+        for end in [8, 8] {
+            scene.take(&[(ORDERS, end, 0)]);
+            let base = scene.head(ORDERS).unwrap().base();
+            assert_eq!(base, is_tiered.then_some(manifest));
+        }
+    }
+}
+
+#[test]
 fn points_follow_the_clock_back_and_deadlines_stay_with_the_metadata() {
     const DAY_MS: i64 = 86_400_000;
     let mut scene = Scene::new();
