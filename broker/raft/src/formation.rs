@@ -187,6 +187,9 @@ impl Formation {
                 }
                 // Begun by others meanwhile: its first entries are on their way.
                 Verdict::Rejoin(_) => {}
+                // The same, while a further voter is down.
+                Verdict::Wait
+                    if part == Part::Voter && !others.values().all(Standing::is_blank) => {}
                 Verdict::Wait => {
                     let has_begun =
                         !own.is_blank() || others.values().any(|other| !other.is_blank());

@@ -224,7 +224,19 @@ impl Groups {
         members: Members,
         machine: impl StateMachine,
     ) -> BoxFuture<'_, io::Result<Group>> {
-        self.start_or_halt(id, members, Box::new(machine))
+        self.start_or_halt(id, members, Box::new(machine), Part::Unknown)
+    }
+
+    /// As [`Self::start_group`], for the first start of a group that was created while this process ran.
+    ///
+    /// This broker cannot have forgotten anything of such a group. So it votes at once, even if the others have begun.
+    pub fn start_new_group(
+        &self,
+        id: GroupId,
+        members: Members,
+        machine: impl StateMachine,
+    ) -> BoxFuture<'_, io::Result<Group>> {
+        self.start_or_halt(id, members, Box::new(machine), Part::Voter)
     }
 
     /// Boxed and not generic, so that openraft is compiled in this crate and not again in each caller.
@@ -233,9 +245,10 @@ impl Groups {
         id: GroupId,
         members: Members,
         machine: Box<dyn StateMachine>,
+        part_if_empty: Part,
     ) -> BoxFuture<'_, io::Result<Group>> {
         Box::pin(async move {
-            let started = self.start(id, members, machine).await;
+            let started = self.start(id, members, machine, part_if_empty).await;
             if let Err(error) = &started
                 && !super::is_damage(error)
             {
@@ -252,6 +265,7 @@ impl Groups {
         id: GroupId,
         members: Members,
         machine: Box<dyn StateMachine>,
+        part_if_empty: Part,
     ) -> io::Result<Group> {
         let config = &self.0.config;
         let Some(durable) = &self.0.durable else {
@@ -290,7 +304,7 @@ impl Groups {
         .await??;
         let is_distrusted = noted == Some(Part::Unknown);
         let part = noted.unwrap_or(if voter && was_empty {
-            Part::Unknown
+            part_if_empty
         } else {
             Part::Voter
         });

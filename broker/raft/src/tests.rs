@@ -24,6 +24,7 @@ mod backup;
 mod clock_ahead;
 mod hand_over;
 mod invariants;
+mod late_voter;
 mod ledger;
 mod lossy;
 mod referee;

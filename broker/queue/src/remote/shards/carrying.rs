@@ -34,6 +34,8 @@ impl Shards {
     /// Carries the shards that the image gives this broker, now and later.
     pub(in crate::remote) async fn follow(self, mut images: Images, mesh: Mesh, remote: Remote) {
         let mut known = BTreeSet::new();
+        // The first image has the registration of this process, so no earlier process has carried a later shard.
+        let mut is_new = false;
         loop {
             let image = images.borrow_and_update().clone();
             for id in image.shards.keys().filter(|id| known.insert(**id)) {
@@ -43,9 +45,10 @@ impl Shards {
                     images: images.clone(),
                     mesh: mesh.clone(),
                 };
-                self.0.links.spawn(carrier.run().map(drop));
+                self.0.links.spawn(carrier.run(is_new).map(drop));
                 remote.greet(*id);
             }
+            is_new = true;
             if images.changed().await.is_err() {
                 return;
             }
@@ -61,8 +64,8 @@ struct Carrier {
 }
 
 impl Carrier {
-    /// Runs until the broker goes down.
-    async fn run(mut self) -> Option<()> {
+    /// Runs until the broker goes down. `is_new` says that the shard was created while this process ran.
+    async fn run(mut self, mut is_new: bool) -> Option<()> {
         let (id, this) = (self.id, self.mesh.this_broker());
         loop {
             while !self.tidy().await {
@@ -78,7 +81,8 @@ impl Carrier {
                 continue;
             };
             let left = CancellationToken::new();
-            let is_damaged = match self.start(members, &left).await {
+            let is_first = std::mem::take(&mut is_new) && members.original;
+            let is_damaged = match self.start(members, is_first, &left).await {
                 Ok(group) => {
                     let is_damaged = self.carry(&group).await?;
                     let is_fatal = *group.damage().borrow() >= Damage::Fatal;
@@ -170,15 +174,22 @@ impl Carrier {
     }
 
     /// Starts the group, and what its leader does by itself until this broker has `left`.
-    async fn start(&self, members: Members, left: &CancellationToken) -> io::Result<Group> {
+    async fn start(
+        &self,
+        members: Members,
+        is_first: bool,
+        left: &CancellationToken,
+    ) -> io::Result<Group> {
         let (shard, shards) = (self.id, &self.shards.0);
         let (links, outlook) = (&shards.links, Arc::new(Outlook::default()));
         let metrics = shards.metrics.clone();
         let machine = Shard::new(shard, links.clone(), metrics, outlook.clone(), self.dir());
         let reclaimer = Reclaimer::of(&machine, shards.reclaiming.clone());
-        let started = shards
-            .groups
-            .start_group(GroupId::shard(shard), members, machine);
+        let (groups, id) = (&shards.groups, GroupId::shard(shard));
+        let started = match is_first {
+            true => groups.start_new_group(id, members, machine),
+            false => groups.start_group(id, members, machine),
+        };
         let group = started.await?;
         let keeper = Keeper {
             shard,
