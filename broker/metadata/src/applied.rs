@@ -23,6 +23,7 @@ use bytes::{Buf, BufMut, Bytes, BytesMut};
 use futures::future::BoxFuture;
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt};
+use machine::metadata::command::{Command, Reply};
 use machine::metadata::image::Image;
 use model::BrokerId;
 use parking_lot::Mutex;
@@ -30,7 +31,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use super::lease::{LEASE, await_log};
-use super::{Handle, Keeper};
+use super::{Handle, Keeper, Unavailable};
 
 /// How long a broker that is not fenced is waited for, with or without a lease.
 const PATIENCE: Duration = Duration::from_secs(1);
@@ -205,30 +206,58 @@ impl Wait {
 }
 
 impl Handle {
+    /// As [`Self::submit`], for a change that a client waits for. Call [`Self::await_others`] before the answer.
+    ///
+    /// A leader that is cut off just after the commit may be the only voter that has applied the change. The other voters
+    /// then grant leases without it until they have a new leader. So the result is [`Unavailable`] unless a majority applies it.
+    pub fn submit_for_client(&self, command: Command) -> BoxFuture<'_, Result<Reply, Unavailable>> {
+        Box::pin(async move {
+            let reply = self.submit(command).await?;
+            if matches!(reply, Reply::Refused(_)) || matches!(self.0.keeper, Keeper::Memory(_)) {
+                return Ok(reply);
+            }
+            let image = self.image();
+            let mut wait = Wait::new(&image, self.voters(), Instant::now());
+            wait.missing.retain(|id| wait.voters.contains(id));
+            self.await_applied(image.index, &mut wait, Wait::has_majority)
+                .await;
+            wait.has_majority().then_some(reply).ok_or(Unavailable)
+        })
+    }
+
     /// Returns when no other broker routes by an image that is older than this broker's. Returns at once if nothing
     /// has changed since the last call returned.
     pub async fn await_others(&self) {
-        let Keeper::Group {
-            mesh,
-            awaited,
-            applied,
-            ..
-        } = &self.0.keeper
-        else {
+        let Keeper::Group { awaited, .. } = &self.0.keeper else {
             return;
         };
-        let (mut images, mut alive) = (self.watch(), mesh.alive());
-        let mut image = images.borrow_and_update().clone();
+        let image = self.image();
         let index = image.index;
         if awaited.load(Ordering::Acquire) >= index {
             return;
         }
         let mut wait = Wait::new(&image, self.voters(), Instant::now());
+        drop(image);
+        self.await_applied(index, &mut wait, |wait| wait.missing.is_empty())
+            .await;
+        for broker in wait.lagging(&self.image()) {
+            tracing::warn!(%broker, "a broker lags behind the metadata; publishes wait there until it has caught up");
+        }
+        awaited.fetch_max(index, Ordering::Release);
+    }
+
+    /// Collects answers until they are enough, or until the deadline of `wait`.
+    async fn await_applied(&self, index: u64, wait: &mut Wait, is_enough: fn(&Wait) -> bool) {
+        let Keeper::Group { mesh, applied, .. } = &self.0.keeper else {
+            return;
+        };
+        let (mut images, mut alive) = (self.watch(), mesh.alive());
+        let mut image = images.borrow_and_update().clone();
         wait.applied(self.0.this, applied.answer(index).await, Instant::now());
         let ask = |id: BrokerId| ask(mesh, id, index, false).map(move |answer| (id, answer));
         let mut asked: FuturesUnordered<_> = wait.missing.iter().copied().map(ask).collect();
         let contact = self.contact();
-        while !wait.missing.is_empty() {
+        while !is_enough(wait) {
             let deadline = wait.deadline(&image, contact.has_majority());
             if deadline <= Instant::now() {
                 break;
@@ -240,9 +269,5 @@ impl Handle {
                 () = sleep_until(deadline) => {}
             }
         }
-        for broker in wait.lagging(&image) {
-            tracing::warn!(%broker, "a broker lags behind the metadata; publishes wait there until it has caught up");
-        }
-        awaited.fetch_max(index, Ordering::Release);
     }
 }

@@ -121,7 +121,7 @@ impl Client {
         self.may_attach_check(&command)?;
         let described = audit::described(&command).filter(|_| self.front.security.is_audited());
         let audited = described.map(|(method, name)| self.begin_change(method, &name));
-        let reply = self.front.metadata.submit(command).await;
+        let reply = self.front.metadata.submit_for_client(command).await;
         if let Some(audited) = audited {
             let outcome = match &reply {
                 Ok(Reply::Refused(_)) => "refused",

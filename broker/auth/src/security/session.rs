@@ -304,8 +304,11 @@ impl Security {
 
     async fn submit(&self, request: Request) -> Result<(), Unavailable> {
         let metadata = &self.0.metadata;
-        let Ok(Ok(Reply::Done)) =
-            timeout(SUBMIT_TIMEOUT, metadata.submit(Command::Security(request))).await
+        let Ok(Ok(Reply::Done)) = timeout(
+            SUBMIT_TIMEOUT,
+            metadata.submit_for_client(Command::Security(request)),
+        )
+        .await
         else {
             return Err(Unavailable);
         };

@@ -389,7 +389,7 @@ impl Api {
 
     /// Has the cluster carry out `command`; a refusal is a failure here.
     async fn submit(&self, command: Command) -> Result<Reply, Failure> {
-        let submitted = self.parts.metadata.submit(command);
+        let submitted = self.parts.metadata.submit_for_client(command);
         match tokio::time::timeout(SUBMIT_TIMEOUT, submitted).await {
             Ok(Ok(Reply::Refused(refusal))) => Err(refusal.into()),
             Ok(Ok(reply)) => {

@@ -97,7 +97,10 @@ impl Call {
     /// Returns when every broker that still serves clients has the change.
     pub(crate) async fn change_access(&self, request: security::Request) -> Result<(), Failure> {
         let metadata = &self.front.metadata;
-        match metadata.submit(Command::Security(request)).await? {
+        match metadata
+            .submit_for_client(Command::Security(request))
+            .await?
+        {
             Reply::Refused(refusal @ Refusal::NotFound(_)) => {
                 return Err(Failure::new(
                     kafka_wire::ErrorCode::ResourceNotFound,

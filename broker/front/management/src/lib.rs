@@ -270,7 +270,7 @@ impl Api {
 
     /// Has the cluster carry out `command`.
     async fn submit(&self, command: Command) -> Result<Reply, Failure> {
-        match self.metadata().submit(command).await? {
+        match self.metadata().submit_for_client(command).await? {
             Reply::Refused(refusal) => Err(refusal.into()),
             reply => {
                 self.metadata().await_others().await;

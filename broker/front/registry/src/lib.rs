@@ -106,7 +106,11 @@ impl Api {
 
     /// Returns when every broker with a lease knows the outcome.
     async fn submit(&self, request: Request) -> Result<Result<Outcome, Refusal>, Failure> {
-        match self.metadata.submit(Command::Registry(request)).await? {
+        match self
+            .metadata
+            .submit_for_client(Command::Registry(request))
+            .await?
+        {
             Reply::Registry(answer) => {
                 if answer.is_ok() {
                     self.metadata.await_others().await;

@@ -1,6 +1,5 @@
 #![allow(clippy::unwrap_used)]
 
-use machine::metadata::command::{Command, Reply};
 use machine::metadata::feature::Levels;
 
 use super::*;

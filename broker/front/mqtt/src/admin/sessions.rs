@@ -128,7 +128,7 @@ async fn start_clean(
     }
     let metadata = &mqtt.front.metadata;
     let command = deletion::command(&metadata.image(), &queue);
-    match metadata.submit(command).await {
+    match metadata.submit_for_client(command).await {
         Ok(Applied::Refused(refusal)) if !matches!(refusal, Refusal::NotFound(_)) => Err(error(
             ErrorCode::Conflict,
             format!("the session has ended, but its queue stays: {refusal}"),

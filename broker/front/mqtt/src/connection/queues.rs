@@ -250,7 +250,7 @@ impl Connection {
             routing_key: request.routing_key,
             arguments: request.arguments,
         };
-        let submitted = self.client.front.metadata.submit(command).await;
+        let submitted = self.client.front.metadata.submit_for_client(command).await;
         submitted
             .map(drop)
             .map_err(|error| violation(topology::Error::from(error)))
