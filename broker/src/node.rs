@@ -315,6 +315,10 @@ impl Node {
         &self.metadata
     }
 
+    pub fn mesh(&self) -> &Mesh {
+        &self.mesh
+    }
+
     pub fn telemetry(&self) -> &Telemetry {
         &self.telemetry
     }

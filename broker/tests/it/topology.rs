@@ -1,5 +1,6 @@
 //! What is declared at one broker, as the others know it.
 
+mod majority;
 mod stale;
 
 use amqp_wire::method::{Method, queue};
