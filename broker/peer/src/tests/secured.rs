@@ -84,7 +84,7 @@ async fn a_connection_that_a_broken_hello_made_plain_is_replaced() {
                 from_a.peek(&mut first).await?;
                 let mut to_b = TcpStream::connect(("127.0.0.1", port_of_b)).await?;
                 drop(tokio::io::copy_bidirectional(&mut from_a, &mut to_b).await);
-                let _ = has_ended.send(first[0]);
+                has_ended.send(first[0]).ok();
                 std::io::Result::Ok(())
             });
         }
@@ -92,7 +92,7 @@ async fn a_connection_that_a_broken_hello_made_plain_is_replaced() {
     a.0.set_peers(BTreeMap::from([(B, Address { host, port })]));
     const TLS_HANDSHAKE: u8 = 22;
     let plain_ends = async { while ended.recv().await == Some(TLS_HANDSHAKE) {} };
-    let waited = tokio::time::timeout(Duration::from_secs(60), plain_ends).await;
+    let waited = timeout(Duration::from_secs(60), plain_ends).await;
     waited.expect("the plain connection ends");
     await_alive(&a.0, B, true).await;
     assert_eq!(a.0.plain_peers(), []);
