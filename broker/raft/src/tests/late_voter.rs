@@ -10,27 +10,25 @@ async fn a_late_voter_of_a_new_group_replaces_a_voter_that_has_stopped() {
     let id = GroupId(2);
     let members = || Members {
         voters: THREE.to_vec(),
-        preferred: THREE[1],
+        preferred: THREE[0],
         original: true,
         joining: false,
     };
     let story = async {
         let started = first.start_new_group(id, members(), Lengths::default());
-        let _first = started.await.expect("starts");
+        let leader = started.await.expect("starts");
         let started = second.start_new_group(id, members(), Lengths::default());
-        let group = started.await.expect("starts");
-        let mut applied = group.applied();
+        let mut applied = started.await.expect("starts").applied();
         applied.wait_for(|index| *index > 0).await.expect("runs");
-        first.stop_group(id).await;
-        brokers[0].0.close();
+        let mut leading = leader.leader();
+        (leading.wait_for(|id| *id == Some(THREE[0])).await).expect("runs");
+        second.stop_group(id).await;
 
         let started = late.start_new_group(id, members(), Lengths::default());
         let late = started.await.expect("starts");
         late.has_log().wait_for(|has| *has).await.expect("runs");
-        let mut leader = group.leader();
-        let leads = leader.wait_for(|leader| *leader == Some(THREE[1]));
-        drop(leads.await.expect("runs"));
-        while group.propose(Bytes::from_static(b"old")).await.is_err() {
+        // The leader refuses commands until the late voter has renewed its lease.
+        while leader.propose(Bytes::from_static(b"old")).await.is_err() {
             tokio::task::yield_now().await;
         }
     };
