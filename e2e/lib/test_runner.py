@@ -18,11 +18,14 @@ class Runner(unittest.TestCase):
             shutil.copy(E2E / script, self.root / "e2e" / script)
 
     def suite(self, name, body):
-        path = self.root / f"e2e/suites/{name}/run"
+        return self.script(f"e2e/suites/{name}/run", body)
+
+    def script(self, name, body):
+        path = self.root / name
         path.parent.mkdir(parents=True)
         path.write_text(f"#!/bin/bash\n{body}\n")
         path.chmod(0o755)
-        return f"e2e/suites/{name}/run"
+        return name
 
     def run_steps(self, *words, **variables):
         env = {"PATH": os.environ["PATH"], "MILLRACE": "/bin/true", **variables}
@@ -46,6 +49,15 @@ class Runner(unittest.TestCase):
         self.assertEqual(code, 1)
         self.assertIn("hello", output)
         self.assertTrue(output.rstrip().endswith("failed: e2e/suites/reader/run"), output)
+
+    def test_the_simulation_runs_idle_beside_a_step_that_runs_alone_and_its_failure_counts(self):
+        os.mkfifo(self.root / "meeting")
+        self.script("e2e/simulator/run", "chrt -p $$ >meeting; exit 1")
+        self.script("e2e/scenarios/run", "cat meeting")
+        code, output = self.run_steps("simulation", "cluster", JOBS="2")
+        self.assertEqual(code, 1)
+        self.assertIn("SCHED_IDLE", output)
+        self.assertTrue(output.rstrip().endswith("failed: simulation"), output)
 
     def test_no_step_has_a_second_try(self):
         self.suite("python", "! mkdir tried-first")
