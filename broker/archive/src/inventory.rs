@@ -78,9 +78,11 @@ enum Item {
 impl<'a> Needed<'a> {
     /// The objects that a restore of this point reads.
     pub fn by_point(catalog: Option<&'a Catalog>) -> Self {
-        let heads = catalog.into_iter().flat_map(|catalog| &catalog.heads);
-        let manifests =
-            heads.filter_map(|(log, head)| Some((*log, head.base()?, Self::start_of(head))));
+        let manifests = catalog.into_iter().flat_map(|catalog| {
+            catalog.heads.iter().filter_map(|(log, head)| {
+                Some((*log, catalog.needed_manifest(*log)?, Self::start_of(head)))
+            })
+        });
         Self {
             catalog,
             manifests: manifests.collect(),

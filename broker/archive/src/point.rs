@@ -8,6 +8,9 @@ use uuid::Uuid;
 
 use crate::{Extent, Head};
 
+/// From this feature level on, every writer applies [`Head::tiered`].
+const TIERED_HEADS_LEVEL: i16 = 11;
+
 /// The beginning of a point, which can be read by itself.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Summary {
@@ -85,6 +88,18 @@ impl Summary {
 }
 
 impl Catalog {
+    /// The manifest without which `log` cannot be restored.
+    ///
+    /// A restore leaves the slabs of a tiered partition in the store. A point below feature level 11 may lack
+    /// [`Head::tiered`], so the slabs of each of its partitions count.
+    pub fn needed_manifest(&self, log: LogKey) -> Option<ManifestRef> {
+        let head = self.heads.get(&log)?;
+        let may_be_tiered =
+            self.summary.level < TIERED_HEADS_LEVEL && matches!(log, LogKey::Partition(_));
+        let prefix = head.prefix().filter(|_| may_be_tiered);
+        head.base().or(prefix)
+    }
+
     /// The catalog of `point`. `before` is that of the point before it, which a checkpoint does not need.
     pub fn of(before: Option<Self>, point: Point) -> Self {
         let Point { summary, body } = point;

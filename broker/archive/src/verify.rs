@@ -368,9 +368,8 @@ impl Check {
         let is_hit = |(log, head): (&LogKey, &Head)| {
             let points = head.since.map_or(u64::MAX, |since| since.number)..=last;
             let mut pieces = self.bad_pieces.get(log).into_iter().flatten();
-            let base = head
-                .base()
-                .and_then(|base| self.manifests.get(&base.object.id));
+            let needed = catalog.needed_manifest(*log);
+            let base = needed.and_then(|base| self.manifests.get(&base.object.id));
             let mut blocks = base.into_iter().flatten();
             pieces
                 .any(|&(number, (from, to))| points.contains(&number) && head.reads_piece(from, to))
@@ -380,12 +379,13 @@ impl Check {
         if bad_points.next().is_some() || catalog.heads.iter().any(is_hit) {
             return Verdict::Damaged;
         }
-        let inherits = |head: &Head| {
-            let parts = head.base().and_then(|of| self.inherited.get(&of.object.id));
+        let inherits = |(log, head): (&LogKey, &Head)| {
+            let needed = catalog.needed_manifest(*log);
+            let parts = needed.and_then(|of| self.inherited.get(&of.object.id));
             let mut parts = parts.into_iter().flatten();
             parts.any(|&(from, to)| head.reads_block(from, to))
         };
-        match catalog.heads.values().any(inherits) {
+        match catalog.heads.iter().any(inherits) {
             true => Verdict::Dependent,
             false => Verdict::Restorable,
         }

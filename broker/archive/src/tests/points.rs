@@ -4,10 +4,14 @@ use std::sync::Arc;
 
 use futures::TryStreamExt;
 use model::archive::{LogKey, NamedPoint, PointRef, Window};
+use model::{TopicId, TopicPartition};
 use uuid::Uuid;
 
 use super::faulty;
-use crate::{At, Body, Head, Point, Selector, Store, Summary, Timeline, Verdict, Written};
+use crate::{
+    At, Body, Chunk, Head, Inventory, Manifest, Needed, Point, Selector, Store, Summary, Timeline,
+    Verdict, Written,
+};
 
 fn at(number: u64) -> PointRef {
     let time_ms = number as i64 * 1_000;
@@ -225,4 +229,57 @@ async fn a_head_whose_pieces_are_absent_is_damage() {
     let verdicts: Vec<_> = verified.runs.iter().map(|run| run.verdict).collect();
     assert_eq!(verdicts, [Verdict::Restorable, Verdict::Damaged]);
     assert_eq!(verified.damage, [error]);
+}
+
+#[tokio::test]
+async fn a_point_of_level_10_needs_the_slabs_of_a_partition_although_its_pieces_repeat_them() {
+    for (level, verdict) in [(10, Verdict::Damaged), (11, Verdict::Restorable)] {
+        let (store, faulty) = faulty::store();
+        let timeline = store.timeline(Uuid::max());
+        let log = LogKey::Partition(TopicPartition {
+            topic: TopicId(Uuid::max()),
+            partition: 0,
+        });
+        let chunk = Chunk {
+            from: 0,
+            to: 5,
+            max_time_ms: 0,
+            bytes: vec![1; 50].into(),
+        };
+        let job = timeline.slabs(0);
+        let mut slab = job.begin();
+        slab.put(chunk.clone()).await.unwrap();
+        let slabs = vec![slab.finish(0, Default::default()).await.unwrap()];
+        let slab_path = faulty.paths().await.remove(0);
+        let manifest = job.manifest(&Manifest { log, slabs }).await.unwrap();
+        let mut parcels = timeline.parcels(0);
+        parcels.put(log, chunk).await.unwrap();
+        let head = Head {
+            start: 0,
+            end: 5,
+            epoch: 0,
+            state: Default::default(),
+            has_base: false,
+            manifest: Some(manifest),
+            from: 0,
+            since: Some(at(1)),
+            bytes: 50,
+            wanted: None,
+        };
+        let mut first = point(&timeline, 1);
+        first.summary.level = level;
+        first.body.heads.push((log, Some(head)));
+        first.body.parcels = parcels.finish().await.unwrap();
+        timeline.write(&first).await.unwrap();
+        faulty.replace(&slab_path, None).await;
+
+        let overview = timeline.overview().await.unwrap().unwrap();
+        let verified = timeline.verify(&overview).await.unwrap();
+        assert_eq!(verified.runs[0].verdict, verdict);
+        let catalog = timeline.catalog(1).await.unwrap();
+        let needed = Needed::by_point(Some(&catalog));
+        let mut inventory = Inventory::new(timeline, None);
+        let losses = inventory.check(&needed, &|_| false).await.unwrap();
+        assert_eq!(losses.is_empty(), verdict == Verdict::Restorable);
+    }
 }

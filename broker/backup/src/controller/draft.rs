@@ -42,6 +42,8 @@ pub(super) struct Draft<'a> {
     brokers: Vec<BrokerId>,
     /// Every log of the image.
     logs: BTreeMap<LogKey, Log>,
+    /// The last head of each tiered partition. It may be older than the partition's tiering.
+    tiered_before: BTreeMap<LogKey, Head>,
     is_uploading: bool,
     is_restorable: bool,
     parcels: Vec<Parcel>,
@@ -99,7 +101,16 @@ impl<'a> Draft<'a> {
             number: last.map_or(1, |last| last.number + 1),
             time_ms: cut.time_after(last),
         };
+        let tiered = cut
+            .image
+            .archive
+            .tiers
+            .keys()
+            .map(|at| LogKey::Partition(*at));
+        let tiered_before =
+            tiered.filter_map(|log| Some((log, before?.heads.get(&log)?.clone().tiered())));
         let mut draft = Self {
+            tiered_before: tiered_before.collect(),
             before,
             broken,
             schedule,
@@ -163,7 +174,7 @@ impl<'a> Draft<'a> {
             Some(Head::after(None, &emptied, None, (nothing, 0), self.point))
         } else {
             let same = before.filter(|head| !head.differs(&position, manifest));
-            same.map(|head| as_stored(head.unchanged(&position, self.point), &self.image, key))
+            same.map(|head| with_tier(head.unchanged(&position, self.point), &self.image, key))
         };
         log.noted = Some((broker, position));
     }
@@ -210,7 +221,7 @@ impl<'a> Draft<'a> {
                 && let Some((_, position)) = &log.noted
             {
                 let head = Head::after(before, position, manifest, upload, self.point);
-                log.head = Some(as_stored(head, &self.image, key));
+                log.head = Some(with_tier(head, &self.image, key));
             }
         }
         let used = uploaded.parcels.into_iter();
@@ -253,8 +264,11 @@ impl<'a> Draft<'a> {
 
     /// The head that a log keeps while it is behind. An incomplete one is dropped from a restorable point, so that one
     /// lost broker does not stop the backup of all others.
-    fn carried(&self, log: LogKey) -> Option<&'a Head> {
-        let before = self.head_before(log);
+    fn carried(&self, log: LogKey) -> Option<&Head> {
+        let before = self
+            .tiered_before
+            .get(&log)
+            .or_else(|| self.head_before(log));
         before.filter(|head| head.is_complete() || !self.is_restorable)
     }
 
@@ -386,7 +400,8 @@ impl<'a> Draft<'a> {
     }
 }
 
-fn as_stored(head: Head, image: &Image, log: LogKey) -> Head {
+/// Applies [`Head::tiered`] if `log` is tiered.
+fn with_tier(head: Head, image: &Image, log: LogKey) -> Head {
     match image.archive.tier_of(log) {
         Some(_) => head.tiered(),
         None => head,

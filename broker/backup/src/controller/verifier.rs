@@ -348,7 +348,8 @@ impl Scope {
         for (log, head) in catalog.iter().flat_map(|catalog| &catalog.heads) {
             // The next point names it.
             let published = archive.manifests.get(log).copied();
-            let next = published.filter(|of| of.end > head.start && Some(*of) != head.base());
+            let needed = catalog.and_then(|catalog| catalog.needed_manifest(*log));
+            let next = published.filter(|of| of.end > head.start && Some(*of) != needed);
             let next = next.filter(|_| archive.tier_of(*log).is_none());
             manifests.extend(next.map(|manifest| (*log, manifest, Needed::start_of(head))));
         }

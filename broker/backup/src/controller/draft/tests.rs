@@ -308,6 +308,10 @@ fn a_point_needs_the_slabs_of_a_tiered_log_although_its_pieces_repeat_them() {
             let base = scene.head(ORDERS).unwrap().base();
             assert_eq!(base, is_tiered.then_some(manifest));
         }
+        // The tiering begins while the partition has no leader.
+        scene.image.archive.tiers.insert(orders, model::Offset(0));
+        scene.take(&[]);
+        assert_eq!(scene.head(ORDERS).unwrap().base(), Some(manifest));
     }
 }
 
