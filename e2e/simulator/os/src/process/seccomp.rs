@@ -5,15 +5,18 @@ use std::io;
 use std::os::fd::{AsRawFd as _, OwnedFd};
 use std::os::unix::process::CommandExt as _;
 use std::process::{Child, Command};
+use std::time::Duration;
 
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::process::{Pid, PidfdFlags, PidfdGetfdFlags, pidfd_getfd, pidfd_open};
 
 /// The child keeps the listener here until the parent has copied it.
 const LISTENER_FD: i32 = 999;
-/// In real time. A thread that computes for longer spins.
-const SILENCE_MAX: Timespec = Timespec {
-    tv_sec: 120,
+/// In processor time, so that a loaded machine fails no run. A thread that computes for longer spins.
+const COMPUTATION_MAX: Duration = Duration::from_secs(90);
+/// In real time. A silent process that uses no processor time for so long is blocked in the kernel.
+const SILENCE_INTERVAL: Timespec = Timespec {
+    tv_sec: 60,
     tv_nsec: 0,
 };
 /// Brokers size some caches by this limit.
@@ -51,6 +54,8 @@ pub(crate) enum Answer {
 pub(crate) struct Supervisor {
     listener: OwnedFd,
     process: OwnedFd,
+    /// Counts the processor time of the process.
+    clock: libc::clockid_t,
 }
 
 impl Supervisor {
@@ -99,16 +104,44 @@ impl Supervisor {
             .map_err(|error| refused(error.into()))?;
         // SAFETY: the argument is a number.
         unsafe { libc::ioctl(listener.as_raw_fd(), SET_FLAGS, SYNC_WAKE_UP) };
-        Ok((child, Self { listener, process }))
+        let mut clock = 0;
+        // SAFETY: the call fills `clock`.
+        match unsafe { libc::clock_getcpuclockid(child.id().cast_signed(), &mut clock) } {
+            0 => Ok((
+                child,
+                Self {
+                    listener,
+                    process,
+                    clock,
+                },
+            )),
+            error => Err(io::Error::from_raw_os_error(error)),
+        }
+    }
+
+    fn processor_time(&self) -> io::Result<Duration> {
+        // SAFETY: the struct has only numbers.
+        let mut time: libc::timespec = unsafe { std::mem::zeroed() };
+        // SAFETY: the kernel fills this struct.
+        checked(unsafe { libc::clock_gettime(self.clock, &mut time) })?;
+        Ok(Duration::new(time.tv_sec as u64, time.tv_nsec as u32))
     }
 
     /// Blocks until a thread makes a call. `None` if the process has ended.
     pub(super) fn receive(&self) -> io::Result<Option<Call>> {
+        // The processor time after the first silent interval, and after the last one.
+        let (mut first, mut last) = (None, None);
         loop {
             let mut waits =
                 [&self.listener, &self.process].map(|fd| PollFd::new(fd, PollFlags::IN));
-            if rustix::io::retry_on_intr(|| poll(&mut waits, Some(&SILENCE_MAX)))? == 0 {
-                return Err(io::ErrorKind::TimedOut.into());
+            if rustix::io::retry_on_intr(|| poll(&mut waits, Some(&SILENCE_INTERVAL)))? == 0 {
+                let used = self.processor_time()?;
+                let is_blocked = last.replace(used) == Some(used);
+                if is_blocked || used.saturating_sub(*first.get_or_insert(used)) >= COMPUTATION_MAX
+                {
+                    return Err(io::ErrorKind::TimedOut.into());
+                }
+                continue;
             }
             if !waits[1].revents().is_empty() {
                 return Ok(None);
