@@ -23,7 +23,7 @@ use bytes::{Buf, BufMut, Bytes, BytesMut};
 use futures::future::BoxFuture;
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt};
-use machine::metadata::command::{Command, Reply};
+use machine::metadata::command::{Command, Refusal, Reply};
 use machine::metadata::image::Image;
 use model::BrokerId;
 use parking_lot::Mutex;
@@ -207,22 +207,42 @@ impl Wait {
 
 impl Handle {
     /// As [`Self::submit`], for a change that a client waits for. Call [`Self::await_others`] before the answer.
-    ///
-    /// A leader that is cut off just after the commit may be the only voter that has applied the change. The other voters
-    /// then grant leases without it until they have a new leader. So the result is [`Unavailable`] unless a majority applies it.
     pub fn submit_for_client(&self, command: Command) -> BoxFuture<'_, Result<Reply, Unavailable>> {
         Box::pin(async move {
             let reply = self.submit(command).await?;
-            if matches!(reply, Reply::Refused(_)) || matches!(self.0.keeper, Keeper::Memory(_)) {
-                return Ok(reply);
+            // A client takes `NotFound` as the success of a repeated deletion.
+            let is_failure = matches!(&reply, Reply::Refused(refusal) if !matches!(refusal, Refusal::NotFound(_)));
+            if !is_failure {
+                self.confirm_image().await?;
             }
-            let image = self.image();
-            let mut wait = Wait::new(&image, self.voters(), Instant::now());
-            wait.missing.retain(|id| wait.voters.contains(id));
-            self.await_applied(image.index, &mut wait, Wait::has_majority)
-                .await;
-            wait.has_majority().then_some(reply).ok_or(Unavailable)
+            Ok(reply)
         })
+    }
+
+    /// Waits until a majority of the voters has applied this broker's image. It precedes the answer to a change, also if
+    /// the change found its work done.
+    ///
+    /// A leader that is cut off just after a commit may be the only voter that has applied the entry. The other voters
+    /// then grant leases without that entry until they have a new leader.
+    pub async fn confirm_image(&self) -> Result<(), Unavailable> {
+        let Keeper::Group { confirmed, .. } = &self.0.keeper else {
+            return Ok(());
+        };
+        let image = self.image();
+        let index = image.index;
+        if confirmed.load(Ordering::Acquire) >= index {
+            return Ok(());
+        }
+        let mut wait = Wait::new(&image, self.voters(), Instant::now());
+        drop(image);
+        wait.missing.retain(|id| wait.voters.contains(id));
+        self.await_applied(index, &mut wait, Wait::has_majority)
+            .await;
+        if !wait.has_majority() {
+            return Err(Unavailable);
+        }
+        confirmed.fetch_max(index, Ordering::Release);
+        Ok(())
     }
 
     /// Returns when no other broker routes by an image that is older than this broker's. Returns at once if nothing

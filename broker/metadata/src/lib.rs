@@ -142,6 +142,8 @@ enum Keeper {
         uninformed: watch::Receiver<bool>,
         /// Index of the last image for which [`Handle::await_others`] has returned.
         awaited: AtomicU64,
+        /// Index of the last image that [`Handle::confirm_image`] has confirmed.
+        confirmed: AtomicU64,
         applied: Arc<applied::Server>,
         lease: watch::Receiver<lease::Lease>,
         life: lives::Life,
@@ -252,6 +254,7 @@ impl Handle {
                 quorum: Box::new(quorum.clone()),
                 uninformed,
                 awaited: AtomicU64::new(0),
+                confirmed: AtomicU64::new(0),
                 applied: applied.clone(),
                 lease,
                 life: lives::Life::default(),

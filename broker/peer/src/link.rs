@@ -203,7 +203,7 @@ impl Link {
                         ended = self.receive(inbox, &connection) => ended,
                         () = moved => Ok(()),
                         () = self.config.security.forbids(connection.is_tls) => Ok(()),
-                        () = self.config.security.can_secure(connection.is_tls, connection.remote) => Ok(()),
+                        () = self.config.security.await_tls_offer(connection.is_tls, connection.remote) => Ok(()),
                     };
                     drop(closing);
                     self.count_loss(&ended);

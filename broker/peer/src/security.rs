@@ -58,7 +58,7 @@ impl Security {
     }
 
     /// Waits until TLS can replace a plain connection to the peer at `remote`.
-    pub(super) async fn can_secure(&self, is_tls: bool, remote: SocketAddr) {
+    pub(super) async fn await_tls_offer(&self, is_tls: bool, remote: SocketAddr) {
         let Some(tls) = self.tls.as_ref().filter(|_| !is_tls) else {
             return std::future::pending().await;
         };

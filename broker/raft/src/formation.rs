@@ -187,7 +187,7 @@ impl Formation {
                 }
                 // Begun by others meanwhile: its first entries are on their way.
                 Verdict::Rejoin(_) => {}
-                // The same, while a further voter is down.
+                // The other voters have begun the group, and one of them is down. This voter waits for the first entries.
                 Verdict::Wait
                     if part == Part::Voter && !others.values().all(Standing::is_blank) => {}
                 Verdict::Wait => {

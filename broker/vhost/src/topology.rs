@@ -140,6 +140,7 @@ impl Client {
     async fn confirm_absence(&self, is_present: bool) -> Result<(), Error> {
         if !is_present {
             Box::pin(self.front.metadata.prepare_change()).await?;
+            Box::pin(self.front.metadata.confirm_image()).await?;
         }
         Ok(())
     }

@@ -156,6 +156,8 @@ async fn delete(
         tokio::task::yield_now().await;
     }
     change(call, "DeleteAcls", &matched.concat(), Request::DeleteAcls).await?;
+    // A repeated deletion matches no ACL, and submits no command.
+    call.front.metadata.confirm_image().await?;
     Ok(matched)
 }
 

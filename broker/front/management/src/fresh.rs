@@ -1,7 +1,8 @@
 //! Holds a change of definitions back until this broker knows every change that was answered before it.
+//! The answer waits for a majority of the voters, because a repeated change may submit no command.
 
 use axum::extract::{Request, State};
-use axum::http::Method;
+use axum::http::{Method, StatusCode};
 use axum::middleware::Next;
 use axum::response::Response;
 
@@ -12,10 +13,15 @@ pub(super) async fn await_metadata(
     request: Request,
     next: Next,
 ) -> Result<Response, Failure> {
-    if changes_definitions(request.method(), request.uri().path()) {
-        api.metadata().prepare_change().await?;
+    if !changes_definitions(request.method(), request.uri().path()) {
+        return Ok(next.run(request).await);
     }
-    Ok(next.run(request).await)
+    api.metadata().prepare_change().await?;
+    let response = next.run(request).await;
+    if response.status().is_success() || response.status() == StatusCode::NOT_FOUND {
+        api.metadata().confirm_image().await?;
+    }
+    Ok(response)
 }
 
 /// A broker that is cut off still moves messages, closes connections, and changes its own counters and alarms.
