@@ -105,7 +105,13 @@ async fn fetch(
         true => Err(Unavailable::Loading),
         false => commit_start(call, &image, &request).await,
     };
+    let metadata = call.front.metadata.clone();
     let look = move |state: &State| {
+        // The query may have waited. An older image would hide the offsets of a topic that was replaced meanwhile.
+        let image = metadata.image();
+        if awaits_reread(&image, version, &request) {
+            return Err(error_code::coordinator(&Unavailable::Loading));
+        }
         let group = &shared(&request.group_id);
         let checked =
             state.validate_fetch(group, request.member_id.as_deref(), request.member_epoch);
