@@ -62,6 +62,12 @@ async fn until(mut holds: impl AsyncFnMut() -> bool) {
 }
 
 async fn remove(cluster: &mut Cluster, admin: &Admin, id: i32) {
+    // The moves may take longer than `until` waits.
+    let is_emptied = |image: &Image| {
+        let held = Holdings::of(image, BrokerId(id));
+        (held.partitions, held.shards) == (0, 0)
+    };
+    cluster.sees(usize::try_from(id).unwrap(), is_emptied).await;
     until(async || admin.holdings(id).await.is_ok_and(|held| held.is_empty())).await;
     let refused = admin.remove_broker(id).await.unwrap_err();
     assert_eq!(refused.code(), Some(ErrorCode::InUse), "it still runs");
